@@ -61,7 +61,7 @@ def health(station_id: str, module_input: Dict[str, Any], settings: Settings = S
     # Nothing new of any gun: they are as they were.
     guns = module_input.get("guns") if not spans else None
     if not guns or [gun["gunNo"] for gun in guns] != numbers:
-        parts = {gun: [peak / _usual(of) for peak in of] for gun, of in peaks.items() if len(of) >= NEEDED}
+        parts = {gun: _parts(of) for gun, of in peaks.items() if len(of) >= NEEDED}
         guns = [_gun(gun, peaks, parts, settings) for gun in numbers]
     hosts = _hosts(module_input, memory["errors"], now, settings)
     result = {"guns": guns, "hosts": hosts, "sohMemory": {"until": now, "peaks": peaks, "errors": memory["errors"]}}
@@ -88,6 +88,12 @@ def _usual(peaks: List[float]) -> float:
     """What the gun reached in the best tenth of the spans before the newest."""
     before = sorted(peaks[:-NEWEST] if len(peaks) >= NEEDED + NEWEST else peaks)
     return before[int(len(before) * 0.9)]
+
+
+def _parts(peaks: List[float]) -> List[float]:
+    """Each as a part of what is usual."""
+    usual = _usual(peaks)
+    return [peak / usual for peak in peaks]
 
 
 def _limit(gun: str, parts: Dict[str, List[float]], settings: Settings) -> Optional[float]:

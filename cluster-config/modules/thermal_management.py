@@ -23,6 +23,7 @@ from typing import Any, Dict, List
 HOURS = 24
 # Of levels that take as much the first is chosen: the highest switches least.
 LEVELS = [step / 20 for step in range(20, -1, -1)]
+CUBES = [level ** 3 for level in LEVELS]
 
 
 @dataclass(frozen=True)
@@ -69,17 +70,18 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
 
     # Each host takes its modules' part of the station's load.
     usual = _help(past[-HOURS:], capacity, 0.15, settings)
+    now = {code: _help([sum(float(kw or 0) for kw in modules)], settings.moduleKw * max(1, len(modules)), 1.0, settings) for code, modules in hosts.items()}
     levels: Dict[str, List[float]] = {code: [] for code in hosts}
     for hour in range(HOURS):
         days = [forecast[hour], *past[len(past) - HOURS + hour::-HOURS][:7]]
         coming = _help(days, capacity, 1.0, settings)
-        for code, modules in hosts.items():
-            weight = 10 / (hour + 1)
-            now = _help([sum(float(kw or 0) for kw in modules)], settings.moduleKw * max(1, len(modules)), weight, settings)
-            cases = 0.15 * HOURS + len(days) + weight
-            helped = map(sum, zip(usual, coming, now))
-            energies = [round(level ** 3 * (cases - full) + full, 6) for level, full in zip(LEVELS, helped)]
-            levels[code].append(LEVELS[energies.index(min(energies))])
+        weight = 10 / (hour + 1)
+        cases = 0.15 * HOURS + len(days) + weight
+        for code, levels_of_host in levels.items():
+            helped = [one + two + weight * three for one, two, three in zip(usual, coming, now[code])]
+            energies = [cube * (cases - full) + full for cube, full in zip(CUBES, helped)]
+            least = min(energies) + 1e-6
+            levels_of_host.append(next(level for level, energy in zip(LEVELS, energies) if energy <= least))
     return {
         "coolingTime": times[:HOURS],
         "hosts": [{"hostCode": code, "coolingLevel": levels[code]} for code in hosts],
