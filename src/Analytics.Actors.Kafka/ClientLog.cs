@@ -21,6 +21,7 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
 {
     private const long RepeatAfterMs = 30_000;
     private const int RememberedMessagesMax = 256;
+    private const string FailedInThread = "FAIL: [thrd:";
     private readonly TimeProvider time = time ?? TimeProvider.System;
     private readonly Dictionary<string, long> lastWritten = [];
 
@@ -51,14 +52,23 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
         if (level >= ClientLogLevel.Warning)
         {
             var now = time.GetTimestamp();
+            var told = WhatIsTold(message);
             lock (lastWritten)
             {
-                if (lastWritten.TryGetValue(message, out var last) && time.GetElapsedTime(last, now).TotalMilliseconds < RepeatAfterMs) return;
+                if (lastWritten.TryGetValue(told, out var last) && time.GetElapsedTime(last, now).TotalMilliseconds < RepeatAfterMs) return;
                 if (lastWritten.Count >= RememberedMessagesMax) lastWritten.Clear();
-                lastWritten[message] = now;
+                lastWritten[told] = now;
             }
         }
 
         log(new ClientLogEntry(level, client, message));
+    }
+
+    // librdkafka tells of one failure in its log, with the thread, and as an error, without; each attempt has taken another time.
+    private static string WhatIsTold(string message)
+    {
+        var begin = message.StartsWith(FailedInThread, StringComparison.Ordinal) ? message.IndexOf("]: ", StringComparison.Ordinal) + 3 : 0;
+        var end = message.LastIndexOf(" (after ", StringComparison.Ordinal);
+        return message[begin..(end > begin ? end : message.Length)];
     }
 }

@@ -12,7 +12,7 @@ internal static class Gaps
     {
         GapReason.Trimmed => $"trimmed: the log begins at {log.Low}",
         GapReason.Recreated => $"recreated: another record stands where the last one read was; the log holds {log}",
-        GapReason.BeyondEnd => $"beyond the end: the log holds {log}",
+        GapReason.BeyondEnd => $"beyond the end: the log ended before that, and holds {log}",
         _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "an operator gives the reason"),
     };
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
 using Header = Analytics.Actors.Core.Outputs.Header;

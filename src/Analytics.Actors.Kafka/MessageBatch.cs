@@ -1,7 +1,5 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Confluent.Kafka;
 using static Analytics.Actors.Kafka.KafkaNative;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
-using Analytics.Actors.Core.Outputs;
 using Confluent.Kafka;
 using static Analytics.Actors.Kafka.KafkaNative;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;

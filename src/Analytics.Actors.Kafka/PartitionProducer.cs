@@ -129,7 +129,8 @@ internal sealed class PartitionProducer : IDisposable
             _ => SendResult.Retriable,
         };
         var reason = code == ErrorCode.Local_UnknownPartition
-            ? "the topic was made anew with fewer partitions: add the others (kafka-topics.sh --alter --partitions)"
+            ? "the topic has no such partition: it is deleted, or was made anew with fewer partitions; then add the others (kafka-topics.sh --alter "
+                + "--partitions)"
             : $"{code}: {NativeClient.ErrorText((int)code)}";
         return new SendOutcome(result, -1, reason)
         {

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Kafka;
 

@@ -226,7 +226,8 @@ internal sealed class TopicAdmin : IDisposable
         var isDenied = await Ask("asking for the topics",
             () => admin.GetMetadata(timeout).Topics.Exists(described => described.Topic == topic && described.Error.IsError)).ConfigureAwait(false);
         if (isDenied || partitions != MockCluster.UsualPartitions)
-            throw new TopicException($"Topic {topic} is missing, and an embedded broker creates it only by its own command: topic {topic} {partitions}");
+            throw new TopicException($"Topic {topic} is missing, and an embedded broker creates it only by its own command: topic {topic} {partitions}"
+                + (isDenied ? "" : $" (with {MockCluster.UsualPartitions} partitions it makes it when asked)"));
     }
 
     // An embedded broker leaves questions that it does not know without an answer, until the time for it is over.

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Samples;

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 
@@ -51,7 +52,7 @@ internal sealed class Tariff
         {
             var code = codes[position];
             // A kind mostly holds for several positions.
-            (tariff.electric[position], tariff.service[position]) = position > 0 && JsonElement.DeepEquals(code, before)
+            (tariff.electric[position], tariff.service[position]) = position > 0 && IsSame(code, before)
                 ? (tariff.electric[position - 1], tariff.service[position - 1])
                 : TolerantInput.Code(code) is { } known && kinds.TryGetValue(known, out var kind) ? (Fee(kind + "ElectricFee"), Fee(kind + "ServerFee"))
                 : default;
@@ -61,6 +62,9 @@ internal sealed class Tariff
         return tariff;
 
         double? Fee(string name) => TolerantInput.Number(TolerantInput.Member(price, name));
+
+        // As it was written: half a character has no meaning that could be compared.
+        static bool IsSame(JsonElement left, JsonElement right) => JsonMarshal.GetRawUtf8Value(left).SequenceEqual(JsonMarshal.GetRawUtf8Value(right));
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -13,9 +15,14 @@ internal static class OutboxHeaders
 {
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    // What JSON writes as it is.
+    private static readonly SearchValues<char> Plain = SearchValues.Create(
+        [.. Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except(['"', '\\'])]);
+
     public static string Write(IReadOnlyList<KeyValuePair<string, string>> headers)
     {
         if (headers.Count == 0) return "[]";
+        if (IsPlain(headers)) return WritePlain(headers);
         using var text = new PooledBuffer();
         using (var json = new Utf8JsonWriter(text, Options))
         {
@@ -28,6 +35,28 @@ internal static class OutboxHeaders
             json.WriteEndArray();
         }
         return Encoding.UTF8.GetString(text.Written);
+    }
+
+    private static bool IsPlain(IReadOnlyList<KeyValuePair<string, string>> headers)
+    {
+        for (var index = 0; index < headers.Count; index++)
+            if (headers[index].Key.AsSpan().ContainsAnyExcept(Plain) || headers[index].Value.AsSpan().ContainsAnyExcept(Plain)) return false;
+        return true;
+    }
+
+    private static string WritePlain(IReadOnlyList<KeyValuePair<string, string>> headers)
+    {
+        var text = new DefaultInterpolatedStringHandler(0, 0);
+        for (var index = 0; index < headers.Count; index++)
+        {
+            text.AppendLiteral(index == 0 ? "[\"" : "\",\"");
+            text.AppendLiteral(headers[index].Key);
+            text.AppendLiteral("\",\"");
+            text.AppendLiteral(headers[index].Value);
+        }
+
+        text.AppendLiteral("\"]");
+        return text.ToStringAndClear();
     }
 
     public static IReadOnlyList<KeyValuePair<string, string>> Read(string text)

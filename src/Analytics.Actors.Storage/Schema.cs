@@ -49,7 +49,7 @@ internal static class Schema
         if (pinned is [var store])
         {
             StoreRefusals.RequireSamePins(session.Place, store.Group, store.ShardCount, group, shardCount);
-            return new StoreIdentity(store.StoreId, Migrations.Latest) 
+            return new StoreIdentity(store.StoreId, Migrations.Latest)
             {
                 Earlier = await Administration.ReadEarlierAsync(session).ConfigureAwait(false),
                 ShardsEver = store.Ever,

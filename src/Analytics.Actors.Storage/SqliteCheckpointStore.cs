@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 

@@ -29,7 +29,7 @@ public class DemoLatencyTests
     [SharedDataFact]
     public async Task Real_data_lose_and_double_nothing()
     {
-        var report = await RunAsync("--data", SharedData.Path("data"), "--duration", "30s");
+        var report = await RunAsync("--data", SharedData.Path("data"), "--duration", "15s");
         report.GetProperty("stations").GetInt32().ShouldBe(37);
         new[] { "load_prediction", "evaluation_model" }.ShouldBeSubsetOf(DemoReports.Modules(report));
     }

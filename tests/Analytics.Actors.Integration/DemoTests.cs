@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Analytics.Actors.Integration.Support;
 
 namespace Analytics.Actors.Integration;

@@ -4,11 +4,9 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Configuration;
 using Xunit.Abstractions;
 using TopicReader = Analytics.Actors.Integration.Support.TopicReader;
 

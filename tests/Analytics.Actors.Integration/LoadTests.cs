@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
@@ -37,7 +36,8 @@ public class LoadTests(ITestOutputHelper output)
     private const int Shards = 16;
     private const int Partitions = 8;
     private const int LagMax = 4_000;
-    private const double MegabytesMax = 340;
+    // Some twenty of them are code that was compiled ahead.
+    private const double MegabytesMax = 370;
     // Five healthy runs grew by -11 to 17; one that lost 1 MB a second by 60.
     private const double GrowthMax = 35;
     private static readonly TimeSpan LagAgeMax = TimeSpan.FromMilliseconds(700);
@@ -79,7 +79,7 @@ public class LoadTests(ITestOutputHelper output)
         await Wait.UntilAsync(async () => await IsReadyAsync(http), StartLimit, node.State);
 
         var ledger = new DemoLedger(pipeline, Shards);
-        using var fleet =
+        var fleet =
             new StationFleet(new FleetOptions { StartMs = DemoFeed.NowMs, Stations = Stations, RecordsPerSecond = Rate, RealtimePushEveryMs = 600_000 });
         using var producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(bootstrap));
         var megabytes = new List<double>();

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Integration.Support;
-using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Integration;

@@ -1,11 +1,5 @@
 using System.Diagnostics;
-using System.Text;
-using System.Text.Json;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
-using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Workers;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration;

@@ -2,8 +2,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Batches;
@@ -40,8 +38,8 @@ internal sealed class Batch(BatchDebt opening, string module)
     // Expected stations that have not answered all of theirs.
     private int waiting;
 
-    // What the next checkpoint has to write: these members, or all of them where some have gone.
-    private readonly HashSet<BatchMember> changed = [];
+    // What the next checkpoint has to write beside its row: these members, or all of them where some have gone.
+    private HashSet<BatchMember>? changed;
     private bool isReshaped;
 
     // Bytes of its row, and of the further rows with what changed since.
@@ -211,12 +209,12 @@ internal sealed class Batch(BatchDebt opening, string module)
         }
         else
         {
-            var state = BatchStateMessage.Save(this, changed);
+            var state = BatchStateMessage.Save(this, changed ?? []);
             rows.Add(new EntityState(EntityKind.Batch, BatchStateMessage.TailKey(Key, tailRows++), state));
             tailBytes += state.Length + TailRowBytes;
         }
 
-        changed.Clear();
+        changed?.Clear();
     }
 
     internal byte[] Save() => BatchStateMessage.Save(this, expected.Concat(members.Values.Where(member => member.Announced == 0)));
@@ -250,7 +248,7 @@ internal sealed class Batch(BatchDebt opening, string module)
             Announce(state.Expected[index], times - (members.GetValueOrDefault(state.Expected[index])?.Announced ?? 0));
         }
 
-        changed.Clear();
+        changed?.Clear();
         if (state.ExpectedCount > 0) ExpectedCount = state.ExpectedCount;
         EndedMs = state.EndedMs;
         RetainedUntilMs = state.RetainedUntilMs;
@@ -287,7 +285,7 @@ internal sealed class Batch(BatchDebt opening, string module)
     private void Count(BatchMember member, int announced, int answered)
     {
         var (wasUnsettled, wasWaiting) = (member.Announced != member.Answered, member.Announced > member.Answered);
-        changed.Add(member);
+        if (headBytes > 0) (changed ??= []).Add(member);
         member.Announced += announced;
         member.Answered += answered;
         unsettled += (member.Announced != member.Answered ? 1 : 0) - (wasUnsettled ? 1 : 0);
@@ -297,6 +295,7 @@ internal sealed class Batch(BatchDebt opening, string module)
     private void DropStrangers()
     {
         isReshaped = true;
+        if (members.Count == expected.Count) return;
         foreach (var stranger in members.Values.Where(member => member.Announced == 0).ToList())
         {
             members.Remove(stranger.Station);

@@ -5,8 +5,6 @@ using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Core.Batches;
 
@@ -126,14 +124,15 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
         DropOrphans(source, manifest.Offset);
     }
 
-    /// <summary>A record of one station, whose batch lives beside it.</summary>
-    public void Open(BatchReference reference, string station, SourcePartition source, long offset, long nowMs)
+    /// <summary>The batch of one station, which lives beside it, and has no row while it waits.</summary>
+    /// <param name="isKnown">It has been open before: the station has been read, and owes it an answer.</param>
+    public void Open(string name, BatchDebt debt, string station, bool isKnown, long nowMs)
     {
-        var key = new BatchKey(reference.Module, reference.BatchId);
-        if (!settings.Pipeline.Modules.TryGetValue(key.Module, out var module) || Find(key) is not null) return;
-        var batch = Add(new BatchDebt(key.BatchId, source, offset, null, true), key.Module);
-        batch.Open([station], InWave(module, source.Topic), nowMs);
-        Opened(batch);
+        if (!settings.Pipeline.Modules.TryGetValue(name, out var module) || Find(new BatchKey(name, debt.BatchId)) is not null) return;
+        var batch = Add(debt, name);
+        batch.Open([station], InWave(module, debt.Source.Topic), nowMs);
+        if (isKnown) Schedule(batch);
+        else Opened(batch);
     }
 
     /// <summary>One station's answer.</summary>
@@ -145,6 +144,8 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
         var batch = Find(key);
         if (batch is null)
         {
+            // Its module has gone, with what it was owed.
+            if (isHome && !settings.Pipeline.Modules.ContainsKey(answer.Module)) return;
             var manifests = marks.Find(log, source);
             var isForgotten = answer.HasWindowStartMs && answer.WindowStartMs < ClockOf(answer.Module, answer.Topic, nowMs).ForgottenMs;
             if (isHome || isForgotten || (manifests is not null && manifests.Highest.Offset >= answer.Offset))
@@ -161,7 +162,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
         // Too late is only what the module itself took too long for: whoever had to wait for its turn cannot help it.
         var isLate = batch.IsOver && batch.RetainedUntilMs <= nowMs && answer.TookMs > module?.Batch.RetentionMs;
         if (!batch.Take(isLate ? new Answer { Station = answer.Station, Outcome = Outcome.Nothing } : answer, nowMs)) return;
-        dirty.Add(batch);
+        Changed(batch);
         outputs.Raise(new BatchAnswered(outputs.Shard, key.Module, key.BatchId, answer.Station));
         if (isLate) Late(answer, source, nowMs);
         if (module is null)
@@ -217,8 +218,9 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
     /// <summary>The changed batches since the last call, for a checkpoint; one that is gone without state.</summary>
     public void TakeChanged(List<EntityState> entities)
     {
-        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax);
+        // First: a window that was let go may have opened again since.
         entities.AddRange(gone);
+        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax);
         dirty.Clear();
         gone.Clear();
     }
@@ -234,8 +236,14 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
     {
         var batch = new Batch(opening, module);
         batches.Add(batch.Key, batch);
-        dirty.Add(batch);
+        Changed(batch);
         return batch;
+    }
+
+    // What a station owes is in its own row, and opens its batch again. That one has ended by its deadline is not.
+    private void Changed(Batch batch)
+    {
+        if (!batch.Opening.IsHome || batch.IsOver) dirty.Add(batch);
     }
 
     private void Hold(Batch batch, long nowMs)
@@ -280,7 +288,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
     private void Opened(Batch batch)
     {
         held.Remove(batch);
-        dirty.Add(batch);
+        Changed(batch);
         Schedule(batch);
         outputs.Raise(new BatchOpened(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount));
     }
@@ -332,7 +340,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
             return;
         }
 
-        dirty.Add(batch);
+        Changed(batch);
         if (batch.IsOver) Retain(batch, nowMs);
         Schedule(batch);
     }
@@ -359,7 +367,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
         overdue.Remove(batch.Key);
         if (batch.WindowStartMs is not null) ClockOf(batch).Open.Remove(batch);
         over.Add(batch.Key, batch);
-        dirty.Add(batch);
+        Changed(batch);
         Schedule(batch);
         Retain(batch, nowMs);
     }
@@ -380,7 +388,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
     private void Revise(Batch batch, ModuleConfiguration module, long nowMs)
     {
         batch.Upload(module, outputs, nowMs);
-        dirty.Add(batch);
+        Changed(batch);
         Retain(batch, nowMs);
     }
 
@@ -399,6 +407,8 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
 
     private void CountRetained(Batch batch)
     {
+        // As many are kept as calls are owed, of which there is a bound; and a new owner would know them again from their stations.
+        if (batch.Opening.IsHome) return;
         retained.Add((batch.EndedMs, batch.Key));
         retainedStations += batch.StationCount - batch.RetainedStations;
         batch.RetainedStations = batch.StationCount;

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Stations;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Batches;

@@ -1,6 +1,4 @@
-using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Core.Checkpoints;
 

@@ -57,7 +57,7 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     private bool hasEnded;
 
     /// <summary>Nobody may have a producer that takes many: everything goes alone.</summary>
-    public bool IsAloneOnly { get; set; }
+    public bool IsAloneOnly { get; private set; }
 
     /// <summary>The number of the producer that takes many.</summary>
     public int Producer { get; private set; }
@@ -130,8 +130,18 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     {
         Producer++;
         hasEnded = false;
-        foreach (var lane in shards.Values.SelectMany(lanes => lanes.Values)) GoOn(lane, nowMs, sends);
+        GoOnAll(nowMs, sends);
     }
+
+    /// <summary>Nobody may have a producer that takes many: what waits for one goes alone too.</summary>
+    public void SendAlone(long nowMs, List<OutputSend> sends)
+    {
+        IsAloneOnly = true;
+        GoOnAll(nowMs, sends);
+    }
+
+    /// <summary>Whether somebody may have one is tried again, with the next.</summary>
+    public void TryMany() => IsAloneOnly = false;
 
     /// <summary>
     /// These topics are not there, and all others are: what is to go to them waits. Sent, it would end one producer after another, through
@@ -141,7 +151,7 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     {
         missing = topics;
         foreach (var (partition, destination) in destinations) destination.IsMissing = topics.Contains(partition.Topic);
-        foreach (var lane in shards.Values.SelectMany(lanes => lanes.Values)) GoOn(lane, nowMs, sends);
+        GoOnAll(nowMs, sends);
     }
 
     /// <summary>The checkpoint has committed in which the entry that was refused is a dead letter: what is behind it may leave.</summary>
@@ -177,6 +187,11 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
         var waiting = destination.Waiting.ToArray();
         destination.Waiting.Clear();
         foreach (var lane in waiting) GoOn(lane, nowMs, sends);
+    }
+
+    private void GoOnAll(long nowMs, List<OutputSend> sends)
+    {
+        foreach (var lane in shards.Values.SelectMany(lanes => lanes.Values)) GoOn(lane, nowMs, sends);
     }
 
     private void GoOn(Lane lane, long nowMs, List<OutputSend> sends)

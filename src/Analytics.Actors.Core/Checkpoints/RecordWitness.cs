@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Records;
-
 namespace Analytics.Actors.Core.Checkpoints;
 
 /// <summary>What is remembered of a record to know it again: another record at its offset means another log.</summary>

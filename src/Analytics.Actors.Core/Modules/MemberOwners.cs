@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Modules;
 

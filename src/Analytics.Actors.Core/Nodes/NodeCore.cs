@@ -50,12 +50,14 @@ internal enum ShardPhase
 /// drops out of it alone; a commit whose outcome is unknown loses its shards; a fenced shard that Kafka still assigns is
 /// taken over again after a random pause.
 /// </remarks>
-internal sealed partial class NodeCore(NodeSettings settings)
+internal sealed class NodeCore
 {
     // A reload waits less long than a revocation: a call that it interrupts begins anew at once.
     private const long ReloadLimitMs = 1_000;
 
+    private readonly NodeSettings settings;
     private readonly SortedList<ShardId, Slot> slots = [];
+    private readonly NodeCommits commits;
 
     // Slots that have changed since the last settling, each once; or any may have.
     private readonly List<Slot> touched = [];
@@ -67,12 +69,20 @@ internal sealed partial class NodeCore(NodeSettings settings)
 
     // What shards told before this node gave them up, and nobody has taken yet.
     private readonly List<ShardEvent> lastEvents = [];
-    private readonly Random random = new(settings.Seed);
+    private readonly Random random;
     private long clockMs;
     private bool isStopping;
     private bool isHolding;
-    private ShardSettings shardSettings = settings.Shards;
+    private ShardSettings shardSettings;
     private long orderedVersion;
+
+    public NodeCore(NodeSettings settings)
+    {
+        this.settings = settings;
+        shardSettings = settings.Shards;
+        random = new Random(settings.Seed);
+        commits = new NodeCommits(settings, slots, DrawPauseMs);
+    }
 
     /// <summary>The oldest version of the configuration that this node or any shard of it runs.</summary>
     public long ConfigurationVersion => Running.Select(shard => shard.ConfigurationVersion).Append(shardSettings.ConfigurationVersion).Min();
@@ -127,12 +137,11 @@ internal sealed partial class NodeCore(NodeSettings settings)
         get
         {
             Refresh();
-            var due = Due.Earlier(commitAgainMs, sources.DueMs);
+            var due = Due.Earlier(commits.AgainMs, sources.DueMs);
             for (var index = 0; index < slots.Count; index++)
             {
                 var slot = slots.GetValueAtIndex(index);
-                due = Due.Earlier(due, slot.WakeMs);
-                if (committing is null && slot.IsDirty) due = Due.Earlier(due, CommitDueMs(slot));
+                due = Due.Earlier(Due.Earlier(due, slot.WakeMs), commits.DueMs(slot));
             }
 
             return due;
@@ -167,8 +176,10 @@ internal sealed partial class NodeCore(NodeSettings settings)
                     writer.Outputs.Refused(refused.Destination, refused.Sequence, refused.Reason, nowMs);
                 break;
             case CommitFinished finished: Finish(finished.Outcomes, nowMs, effects); break;
-            case CommitFailed failed: CommitAgainLater(failed.Reason, nowMs, effects); break;
-            case CommitUnknown unknown: LoseCommitting(unknown.Reason, nowMs, effects); break;
+            case CommitFailed failed: commits.AgainLater(failed.Reason, nowMs, effects); break;
+            case CommitUnknown unknown:
+                foreach (var slot in commits.Lose(unknown.Reason, effects)) Lose(slot, nowMs, effects);
+                break;
             case ShardsAssigned assigned: Assign(assigned.Shards, effects); break;
             case ShardsRevoked revoked: Revoke(revoked.Shards, nowMs, effects); break;
             case ShardsLost lost: Lose(lost.Shards, effects); break;
@@ -202,14 +213,36 @@ internal sealed partial class NodeCore(NodeSettings settings)
         var back = clockMs - nowMs;
         clockMs = nowMs;
         if (back <= 0) return;
-        lastCommitMs -= back;
-        commitAgainMs -= back;
+        commits.SetBack(back);
         isAnyTouched = true;
         foreach (var slot in slots.Values)
         {
             slot.DueMs -= back;
             slot.CheckpointMs -= back;
             slot.LoadAgainMs -= back;
+        }
+    }
+
+    private void Finish(IReadOnlyList<CheckpointOutcome> outcomes, long nowMs, List<NodeEffect> effects)
+    {
+        foreach (var (slot, number, outcome) in commits.Finish(outcomes, nowMs, effects))
+        {
+            if (outcome == CheckpointOutcome.Fenced)
+            {
+                Fenced(slot, nowMs, effects);
+            }
+            else if (outcome == CheckpointOutcome.Outdated)
+            {
+                slot.Shard!.Outdated(number);
+                TakeOverAnew(slot, nowMs, effects);
+            }
+            else
+            {
+                slot.Shard!.Committed(number);
+                // One that still withheld calls left by a crash has not said in its last checkpoint that it released the shard in order: so the next
+                // owner withholds them too.
+                if (slot.IsEnding) Released(slot, nowMs, effects);
+            }
         }
     }
 
@@ -327,6 +360,20 @@ internal sealed partial class NodeCore(NodeSettings settings)
         }
     }
 
+    // It is still this node's, if it was wanted.
+    private void TakeOverAnew(Slot slot, long nowMs, List<NodeEffect> effects)
+    {
+        slot.IsEnding = false;
+        if (slot.Phase == ShardPhase.Running)
+        {
+            Revoke([slot.Id], nowMs, effects);
+            slot.IsWanted = true;
+        }
+
+        slot.IsReloading = true;
+        slot.DueMs = nowMs + Math.Min(settings.ReleaseLimitMs, ReloadLimitMs);
+    }
+
     private void Read(RunArrived read, long nowMs)
     {
         for (var index = 0; index < slots.Count; index++)
@@ -350,7 +397,7 @@ internal sealed partial class NodeCore(NodeSettings settings)
         if (SlotOf(failed.Load) is not { } slot) return;
         effects.Add(new Warn($"stations of shard {slot.Id} could not be read, it is tried again: {failed.Reason}"));
         slot.FailedLoads.Add(failed.Load);
-        slot.LoadAgainMs ??= nowMs + random.Next(settings.RetryPauseMinMs, settings.RetryPauseMaxMs);
+        slot.LoadAgainMs ??= nowMs + DrawPauseMs();
     }
 
     private void Sent(OutputsSent sent)
@@ -391,11 +438,7 @@ internal sealed partial class NodeCore(NodeSettings settings)
             TakeOver(slot, effects);
         }
 
-        if (commitAgainMs <= nowMs)
-        {
-            commitAgainMs = null;
-            effects.Add(new Commit(committing!));
-        }
+        commits.Repeat(nowMs, effects);
     }
 
     /// <summary>What follows from whatever just happened: calls to begin, entries to send, pauses, the next commit.</summary>
@@ -418,7 +461,7 @@ internal sealed partial class NodeCore(NodeSettings settings)
         foreach (var slot in touched) slot.IsTouched = false;
         touched.Clear();
         isAnyTouched = false;
-        if (committing is null) CommitDue(nowMs, effects);
+        commits.Order(nowMs, effects);
     }
 
     // First of all: what a shard finds in a window changes it.
@@ -527,10 +570,12 @@ internal sealed partial class NodeCore(NodeSettings settings)
         else Remove(slot, false, effects);
     }
 
+    private int DrawPauseMs() => random.Next(settings.RetryPauseMinMs, settings.RetryPauseMaxMs);
+
     private void WaitFor(Slot slot, long nowMs)
     {
         slot.Phase = ShardPhase.Waiting;
-        slot.DueMs = nowMs + random.Next(settings.RetryPauseMinMs, settings.RetryPauseMaxMs);
+        slot.DueMs = nowMs + DrawPauseMs();
     }
 
     private void Stop(Slot slot, List<NodeEffect> effects)

@@ -24,7 +24,7 @@ internal sealed class SharedReading(SourceOpening opening)
     private const long WindowBytesMax = 1024 * 1024;
     private const long PatienceMs = 1_000;
 
-    // A shard that comes and is no further behind takes the others back with it: one fetch serves them all.
+    // Where a shard that comes is at most so many records behind, the fetch at the front begins again from its position: one serves them all.
     private const long NearOffsets = 20_000;
 
     // After so many runs another shard that is behind has its turn.
@@ -70,17 +70,17 @@ internal sealed class SharedReading(SourceOpening opening)
     /// <summary>A shard is gone.</summary>
     public void Left(Shard shard, List<NodeEffect> effects)
     {
-        // Who comes back begins anew.
+        // For a shard that comes later it is fetched anew.
         if (shards.Remove(shard) && shards.Count == 0) Close(effects);
     }
 
     /// <summary>Something was fetched.</summary>
-    public void Read(RoutedRun run, ReadingPlace way, long nowMs)
+    public void Read(RoutedRun run, ReadingPlace place, long nowMs)
     {
-        var stream = way == ReadingPlace.Front ? front : behind;
+        var stream = place == ReadingPlace.Front ? front : behind;
         // One that comes late says nothing of what comes next.
         stream.Next = Math.Max(stream.Next, run.To);
-        if (way == ReadingPlace.Front) hasBacklog = run.HasBacklog;
+        if (place == ReadingPlace.Front) hasBacklog = run.HasBacklog;
         else turn++;
         var isWanted = false;
         foreach (var shard in shards)
@@ -89,7 +89,7 @@ internal sealed class SharedReading(SourceOpening opening)
             isWanted |= Wants(shard, run);
         }
 
-        if (way == ReadingPlace.Front && (isWanted || window.Count > 0))
+        if (place == ReadingPlace.Front && (isWanted || window.Count > 0))
         {
             window.Enqueue(run);
             windowBytes += run.Bytes;
@@ -218,7 +218,7 @@ internal sealed class SharedReading(SourceOpening opening)
         run.Release();
     }
 
-    private sealed class Stream(ReadingPlace way)
+    private sealed class Stream(ReadingPlace place)
     {
         private bool isOrdered, isPaused, isBegun;
 
@@ -234,19 +234,19 @@ internal sealed class SharedReading(SourceOpening opening)
             if (!IsReading) return;
             if (isWanted && (isBegun || !isOrdered))
             {
-                effects.Add(new ReadSource(opening, way, Next));
+                effects.Add(new ReadSource(opening, place, Next));
                 (isOrdered, isPaused, isBegun) = (true, false, false);
             }
             else if (isOrdered && isPaused == isWanted)
             {
                 isPaused = !isWanted;
-                effects.Add(new PauseSource(opening.Partition, way, isPaused));
+                effects.Add(new PauseSource(opening.Partition, place, isPaused));
             }
         }
 
         public void End(TopicPartition partition, List<NodeEffect> effects)
         {
-            if (isOrdered) effects.Add(new StopSource(partition, way));
+            if (isOrdered) effects.Add(new StopSource(partition, place));
             (Next, isOrdered, isPaused, isBegun) = (-1, false, false, false);
         }
     }

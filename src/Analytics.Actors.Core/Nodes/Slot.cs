@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 
@@ -47,6 +46,9 @@ internal sealed class Slot(ShardId id)
     public long? WakeMs { get; private set; }
     public bool IsDirty { get; private set; }
     public bool IsUrgent { get; private set; }
+
+    /// <summary>A shard is given up when nothing of it runs or waits to leave, or when its time is up.</summary>
+    public bool ReleaseIsDue(long nowMs) => Phase == ShardPhase.Releasing && (DueMs <= nowMs || Shard!.IsAtRest);
 
     public void Refresh()
     {

@@ -1,7 +1,5 @@
-using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -41,8 +39,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>The shard's own batches, which hear their answers at once.</summary>
     internal Action<Answer, bool, long>? AnswerHere { get; set; }
 
-    /// <summary>Opens a batch of one station of this shard.</summary>
-    internal Action<BatchReference, string, SourcePartition, long, long>? OpenHere { get; set; }
+    /// <summary>Opens a batch of one station of this shard; see <c>BatchRegister.Open</c>.</summary>
+    internal Action<string, BatchDebt, string, bool, long>? OpenHere { get; set; }
 
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;

@@ -38,8 +38,8 @@ internal static class UploadWriter
             writer.WriteEndArray();
             writer.WriteNumber(format == UploadFormat.Legacy ? "stations_count" : "station_count", results.Count);
             writer.WriteNumber("expected_count", expected);
-            WriteTexts(writer, "failed", failed);
-            WriteTexts(writer, "missing", missing);
+            ModuleInput.WriteTexts(writer, "failed", failed);
+            ModuleInput.WriteTexts(writer, "missing", missing);
             writer.WriteNumber("revision", revision);
             writer.WriteEndObject();
         }
@@ -115,12 +115,5 @@ internal static class UploadWriter
         writer.WriteEndObject();
         writer.Flush();
         return buffer.WrittenSpan;
-    }
-
-    private static void WriteTexts(Utf8JsonWriter writer, string name, IReadOnlyList<string> texts)
-    {
-        writer.WriteStartArray(name);
-        foreach (var text in texts) writer.WriteStringValue(text);
-        writer.WriteEndArray();
     }
 }

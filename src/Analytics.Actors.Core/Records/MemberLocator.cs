@@ -65,6 +65,13 @@ internal sealed class MemberLocator
         return PlainJson.At(json, at) == '{' && Walk(json, at, root, found, RecordSplitter.DepthMax - 1, out repeat) > 0;
     }
 
+    /// <summary>Where the member is that the first path names; nowhere, if the bytes are not one JSON object or lack it.</summary>
+    public JsonSlice First(ReadOnlySpan<byte> json)
+    {
+        var found = JsonSlice.Room(stackalloc JsonSlice[8], SlotCount);
+        return TryLocate(json, found) ? found[Slots[0]] : default;
+    }
+
     /// <summary>Looks through the object at a place; the place behind it, or -1.</summary>
     private static int Walk(ReadOnlySpan<byte> json, int at, Node node, Span<JsonSlice> found, int levels, out string? repeat)
     {

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text.Json;
 using System.Text.Unicode;
 using Analytics.Actors.Core.Pipeline;
 

@@ -202,14 +202,9 @@ internal sealed class SplitRecord
         sortedIndexes.CopyTo(CollectionsMarshal.AsSpan(itemIndexes)[first..]);
     }
 
-    private static long TimeOf(MemberLocator order, ReadOnlySpan<byte> item)
-    {
-        Span<JsonSlice> found = stackalloc JsonSlice[1];
-        // Only the order among items of one record matters here, so any zone does for times without one.
-        return order.TryLocate(item, found) && found[0].IsPresent && EventTime.TryRead(found[0].Of(item), LocalClock.Utc, out var timeMs)
-            ? timeMs
-            : long.MinValue;
-    }
+    // Only the order among items of one record matters here, so any zone does for times without one.
+    private static long TimeOf(MemberLocator order, ReadOnlySpan<byte> item) =>
+        order.First(item) is { IsPresent: true } found && EventTime.TryRead(found.Of(item), LocalClock.Utc, out var timeMs) ? timeMs : long.MinValue;
 
     private sealed class ByBytes : IEqualityComparer<ReadOnlyMemory<byte>>
     {

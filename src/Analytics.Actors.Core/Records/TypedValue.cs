@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Analytics.Actors.Core.Records;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Core.Routing;
 
@@ -62,10 +63,19 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     }
 
     private static string WayOf(TopicConfiguration topic, PipelineConfiguration pipeline) => topic.OutputOf is not { } module
-        ? $"read from {topic.Start.Kind.ToString().ToLowerInvariant()} on where the group has no position in it"
+        ? $"read {BeginOf(topic.Start)} where the group has no position in it"
         : pipeline.StaysInStation(topic.Name)
         ? $"modules that depend on {module} get its results at once{(topic.External ? ", and those that others write there (external) from Kafka" : "")}"
         : $"read where an enabled module depends on {module}: {pipeline.WhyRead(topic)}";
+
+    private static string BeginOf(StartPosition start) => start.Kind switch
+    {
+        StartKind.Earliest => "from its first record on",
+        StartKind.Latest => "from its next record on",
+        StartKind.Timestamp => $"from {RecordTimestamp.Utc(start.TimestampMs)} on",
+        StartKind.Group => $"from where consumer group {start.Group} stands",
+        _ => throw new ArgumentOutOfRangeException(nameof(start), start, "reading begins somewhere"),
+    };
 
     private static void CompareTopics(
         TopicConfiguration before, TopicConfiguration after, WrittenKeys written, List<PlannedChange> changes, List<PlannedChange> refused)

@@ -1,8 +1,6 @@
-using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Routing;
@@ -131,11 +129,9 @@ internal sealed class TopicBatches
             long? newest = null;
             if (topic.time is not null)
             {
-                Span<JsonSlice> found = stackalloc JsonSlice[1];
                 foreach (var item in items)
                 {
-                    if (topic.time.TryLocate(item.Span, found) && found[0].HasValue
-                        && EventTime.TryRead(found[0].Of(item.Span), topic.clock, out var itemMs)
+                    if (topic.time.First(item.Span) is { HasValue: true } found && EventTime.TryRead(found.Of(item.Span), topic.clock, out var itemMs)
                         && !(newest > itemMs)) newest = itemMs;
                 }
             }

@@ -3,7 +3,6 @@ using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Routing;

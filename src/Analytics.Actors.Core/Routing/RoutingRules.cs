@@ -52,9 +52,10 @@ internal static class RoutingRules
     /// </summary>
     public static IEnumerable<RoutingRule> Readers(PipelineConfiguration pipeline) => pipeline.Topics.Values
         .OrderBy(topic => topic.Name, StringComparer.Ordinal)
-        .Select(topic => new RoutingRule(Reading + topic.Name, topic.Keyed ? ByShards : "by routers (not keyed)"));
+        .Select(topic => new RoutingRule(Reading + topic.Name, topic.Keyed ? ByShards : ByAll));
 
-    private const string Reading = "reading ", ByShards = "by shards (keyed by station)";
+    // Stores have pinned these words, and those of topics that all shards read.
+    private const string Reading = "reading ", ByShards = "by shards (keyed by station)", ByAll = "by routers (not keyed)";
 
     /// <summary>The keyed topics among <see cref="Readers"/> of all configurations that there were.</summary>
     public static IEnumerable<string> KeyedAmong(IEnumerable<RoutingRule> pinned) =>

@@ -95,6 +95,12 @@ internal sealed record ShardSettings
     public static string PartsTopicOf(string group) => $"{group}.station-events";
     public static string BatchTopicOf(string group) => $"{group}.batch-results";
 
+    /// <summary>
+    /// The consumer group whose offsets say how far the slowest shard is; it has no members. What read sources in the first release gave it its name,
+    /// which stays: rights at brokers name it.
+    /// </summary>
+    public static string PositionsGroupOf(string group) => $"{group}.router";
+
     public string DeadLetterTopic => $"{Group}.dead-letters";
 
     /// <summary>Dead letters on their way through the normal path again.</summary>

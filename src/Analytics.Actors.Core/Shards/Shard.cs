@@ -246,7 +246,7 @@ internal sealed class Shard
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;
         Outputs.Letters.TimePassed(nowMs);
-        stations.Sweep(nowMs, Orders.IsUnderWay);
+        stations.Sweep(nowMs);
     }
 
     /// <summary>A module call ended.</summary>

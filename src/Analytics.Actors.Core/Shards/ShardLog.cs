@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Core.Shards;
 

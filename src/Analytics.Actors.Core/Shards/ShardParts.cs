@@ -136,7 +136,8 @@ internal sealed class ShardParts
 
         foreach (var batch in arrived.Batches.Span)
         {
-            if (batch.Home) batches.Open(batch, IdOf(part), arrived.Source, arrived.Place.Offset, nowMs);
+            if (!batch.Home) continue;
+            batches.Open(batch.Module, new BatchDebt(batch.BatchId, arrived.Source, arrived.Place.Offset, null, true), IdOf(part), false, nowMs);
         }
 
         var name = record.Replay?.Topic ?? record.Topic;

@@ -203,8 +203,7 @@ internal sealed class ShardStations
     }
 
     /// <summary>Drops what is past its ttl, and the stations that have nothing left.</summary>
-    /// <param name="isNeeded">A station of this id has to stay.</param>
-    public void Sweep(long nowMs, Func<string, bool> isNeeded)
+    public void Sweep(long nowMs)
     {
         for (var index = 0; index < Residents.Table.Count;)
         {
@@ -212,7 +211,8 @@ internal sealed class ShardStations
             var station = Residents.Table.At(index);
             station.Expire(nowMs);
             Note(station);
-            if (!station.IsEmpty || isNeeded(station.Id))
+            // One that comes back is read from its rows: they have to be gone before it is.
+            if (!station.IsEmpty || station.IsDirty || station.SavedIn > committed)
             {
                 index++;
                 continue;

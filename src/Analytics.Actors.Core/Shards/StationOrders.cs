@@ -20,9 +20,6 @@ internal sealed class StationOrders(ShardStations stations, StationSurroundings 
     /// <summary>An effect waits for the next checkpoint.</summary>
     public bool IsUnsaved { get; private set; }
 
-    /// <summary>The station's rows may still be other than it is: it stays in memory.</summary>
-    public bool IsUnderWay(string station) => made.Exists(item => item.Order.Station == station);
-
     public void Take(StationOrdered order, long nowMs)
     {
         if (order.Order != StationOrder.Forget)

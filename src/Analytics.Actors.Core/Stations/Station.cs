@@ -100,6 +100,11 @@ internal sealed class Station
 
     private bool OwesNothing => calls.AreNone && !seconds.AreAwaited;
 
+    // The batches that wait for its answers, by module.
+    private IEnumerable<(string Module, BatchDebt Debt)> Owed =>
+        calls.Queues.Values.SelectMany(queue => queue.All).SelectMany(trigger => trigger.Debts.Select(debt => (trigger.Module, debt)))
+            .Concat(seconds.All.Values.SelectMany(waiting => waiting.Values).SelectMany(owed => owed));
+
     /// <summary>When the station next wants to hear of time, ms; null: never.</summary>
     public long? NextDueMs
     {
@@ -215,8 +220,14 @@ internal sealed class Station
         calls.Start(this, nowMs);
     }
 
-    /// <summary>Drops what is past its ttl in all windows.</summary>
-    public void Expire(long nowMs) => windows.Expire(nowMs);
+    /// <summary>Drops what is past its ttl in all windows, and where nothing is left the timers that begin with the first part.</summary>
+    public void Expire(long nowMs)
+    {
+        windows.Expire(nowMs);
+        if (intervals.All.Count == 0 || !IsEmpty) return;
+        intervals.Clear();
+        isDirty = true;
+    }
 
     /// <summary>
     /// The station is paused or forgotten: everything that it owes is answered with nothing. Returns the calls that run, whose
@@ -264,6 +275,7 @@ internal sealed class Station
     /// <summary>After recovery: goes on with what was owed.</summary>
     internal void Resume(long nowMs)
     {
+        foreach (var (module, debt) in Owed.Where(owed => owed.Debt.IsHome)) Around.Outputs.OpenHere!(module, debt, Id, true, nowMs);
         intervals.Resume(this);
         calls.Resume(this, nowMs);
         if (Around.SpanModules.Count > 0) spans.Call(this, nowMs);

@@ -1,9 +1,7 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -358,8 +356,7 @@ internal struct StationCalls
             trigger.Pinned = Inputs.PinOutput(station, trigger.Pinned, output.Name, isNew, nowMs);
             if (trigger.Debts.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, answered, alone) is { } batch)
             {
-                around.Outputs.OpenHere!(
-                    new BatchReference { Module = reader.Name, BatchId = batch.BatchId, Home = true }, station.Id, batch.Source, batch.Offset, nowMs);
+                around.Outputs.OpenHere!(reader.Name, batch, station.Id, false, nowMs);
                 trigger.Owe(batch);
             }
 

@@ -18,7 +18,7 @@ internal sealed class Trigger(long id, string module)
     public string Module { get; } = module;
 
     /// <summary>The batches that its answer answers: several where triggers were coalesced or a second had several orders.</summary>
-    public List<BatchDebt> Debts { get; } = [];
+    public List<BatchDebt> Debts { get; } = new(1);
 
     /// <summary>
     /// The triggers of modules that it depends on, in the same station, whose answers it waits for. What it has of other topics is pinned meanwhile.

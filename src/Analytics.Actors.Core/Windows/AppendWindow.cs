@@ -115,9 +115,9 @@ internal sealed class AppendWindow : TopicWindow
 
     internal override string? NewestText(MemberLocator member)
     {
-        Span<JsonSlice> found = stackalloc JsonSlice[1];
-        if (count == 0 || !member.TryLocate(Entries[^1].Item.Span, found) || found[0].Kind != JsonTokenType.String) return null;
-        return Encoding.UTF8.GetString(JsonText.Decode(found[0].Of(Entries[^1].Item.Span)));
+        if (count == 0) return null;
+        var item = Entries[^1].Item.Span;
+        return member.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Decode(found.Of(item))) : null;
     }
 
     protected override InputFragment? ShapeCore()

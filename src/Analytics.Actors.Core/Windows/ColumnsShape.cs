@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Core.Windows;

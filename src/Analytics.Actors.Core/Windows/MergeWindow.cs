@@ -130,10 +130,9 @@ internal sealed class MergeWindow : TopicWindow
 
     internal override string? NewestText(MemberLocator member)
     {
-        Span<JsonSlice> found = stackalloc JsonSlice[1];
         if (held.Length == 0 || HasDevices) return null;
         var item = Merged(held, asOfMs).AsSpan();
-        return member.TryLocate(item, found) && found[0].Kind == JsonTokenType.String ? Encoding.UTF8.GetString(JsonText.Decode(found[0].Of(item))) : null;
+        return member.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Decode(found.Of(item))) : null;
     }
 
     private protected override void Save(StateWriter state)

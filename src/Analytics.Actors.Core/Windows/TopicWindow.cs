@@ -6,10 +6,7 @@ namespace Analytics.Actors.Core.Windows;
 /// <summary>What applying one part did.</summary>
 /// <param name="Changed">The window changed: modules may be triggered.</param>
 /// <param name="Rejected">Items or rows that could not be used; Index counts inside the part.</param>
-internal readonly record struct WindowChange(bool Changed, IReadOnlyList<RejectedItem> Rejected)
-{
-    public static readonly WindowChange Nothing = new(false, []);
-}
+internal readonly record struct WindowChange(bool Changed, IReadOnlyList<RejectedItem> Rejected);
 
 /// <summary>
 /// The window of one topic in one station (or of a global topic in a shard). A state machine: bytes and times in, state

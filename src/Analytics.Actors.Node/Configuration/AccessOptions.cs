@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Configuration;
 
@@ -152,39 +151,7 @@ internal sealed record AccessOptions
 
     internal const string TokenForm = "16 to 500 letters, digits and -._~+/= (openssl rand -hex 32)";
 
-    /// <summary>The token of a section, from <c>token</c> or the file that <c>tokenFile</c> names; null where there is none.</summary>
-    private static string? ReadToken(ConfigurationObject section)
-    {
-        var given = section.Find("token");
-        var file = section.Find("tokenFile");
-        if (given is not null && file is not null)
-        {
-            file.Refuse("must not stand beside \"token\"; remove one of them");
-            return null;
-        }
-
-        if (given is not null)
-        {
-            if (given.TryString(out var text) && IsToken(text)) return text;
-            given.Refuse($"must be {TokenForm}");
-        }
-        else if (file?.Text("the path of a file", lengthMax: 4096) is { } path)
-        {
-            try
-            {
-                var text = new FileInfo(path) is { Length: > 4096 } ? "" : UserFile.Read(path).Trim();
-                if (IsToken(text)) return text;
-                file.Refuse($"the file {path} must hold {TokenForm}");
-            }
-            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException
-                or NotReadableException)
-            {
-                file.Refuse($"the file {path} cannot be read: {failure.Message}");
-            }
-        }
-
-        return null;
-    }
+    private static string? ReadToken(ConfigurationObject section) => Secrets.Read(section, "token", TokenForm, text => IsToken(text) ? null : "");
 
     internal static bool IsToken(string text) => text.Length <= 500 && IsBearer(text);
 

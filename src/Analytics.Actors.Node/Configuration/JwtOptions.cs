@@ -1,6 +1,4 @@
-using System.Net;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Configuration;
 
@@ -24,7 +22,6 @@ internal sealed record JwtOptions(
     public const string DefaultRead = "analytics:read";
     public const string DefaultSteer = "analytics:steer";
 
-    private const long FileBytesMax = 1024 * 1024;
     private static readonly string[] Keys = ["issuer", "audience", "key", "keyFile", "jwks", "claim", "read", "steer"];
 
     /// <summary>The keys are at an address, not in a file.</summary>
@@ -78,27 +75,9 @@ internal sealed record JwtOptions(
 
     private static SecretText? ReadKey(ConfigurationObject section)
     {
-        var (given, file) = (section.Find("key"), section.Find("keyFile"));
-        if (given is not null && file is not null)
-        {
-            file.Refuse("must not stand beside \"key\"; remove one of them");
-            return null;
-        }
-
-        if ((given ?? file) is not { } value) return null;
-        section.Forbid("jwks", true, $"must not stand beside \"{(given is null ? "keyFile" : "key")}\"; remove one of them");
-        string? text;
-        if (given is not null) given.TryString(out text);
-        else text = file!.Text("the path of a file", lengthMax: 4096) is { } path ? ReadFile(file, path) : null;
-        if (text is null)
-        {
-            if (given is not null) given.Refuse($"must be {JwtKey.Form}");
-            return null;
-        }
-
-        if (JwtKey.Read(text, out var wrong) is not null) return new SecretText(text);
-        value.Refuse($"must be {JwtKey.Form}: {wrong}");
-        return null;
+        foreach (var name in (string[])["key", "keyFile"]) section.Forbid("jwks", section.Has(name), $"must not stand beside \"{name}\"; remove one of them");
+        return Secrets.Read(section, "key", JwtKey.Form, text => JwtKey.Read(text, out var wrong) is null ? wrong : null) is { } key
+            ? new SecretText(key) : null;
     }
 
     private static string? ReadJwks(ConfigurationValue? value)
@@ -114,25 +93,9 @@ internal sealed record JwtOptions(
             return null;
         }
 
-        if (ReadFile(value, jwks) is not { } text) return null;
+        if (Secrets.ReadFile(value, jwks) is not { } text) return null;
         if (JwtKey.ReadSet(text, out var wrong).Count > 0) return Path.GetFullPath(jwks);
         value.Refuse($"the file {jwks} must hold a JWKS, {{\"keys\": [...]}}, with a public key: {wrong}");
-        return null;
-    }
-
-    private static string? ReadFile(ConfigurationValue value, string path)
-    {
-        try
-        {
-            if (new FileInfo(path) is not { Length: > FileBytesMax }) return UserFile.Read(path);
-            value.Refuse($"the file {path} is too long for keys");
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException
-            or NotReadableException)
-        {
-            value.Refuse($"the file {path} cannot be read: {failure.Message}");
-        }
-
         return null;
     }
 }

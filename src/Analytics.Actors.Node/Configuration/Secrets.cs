@@ -1,12 +1,58 @@
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>Knows which values are secrets, so that no message, log or printed configuration shows one.</summary>
+/// <summary>Reads secrets, and knows which values are some, so that no message, log or printed configuration shows one.</summary>
 internal static partial class Secrets
 {
     /// <summary>What stands in the place of a secret.</summary>
     public const string Masked = "***";
+
+    private const long FileBytesMax = 1024 * 1024;
+
+    /// <summary>What stands at a key, such as <c>token</c>, or in the file that <c>tokenFile</c> names; null where there is none, or it is refused.</summary>
+    /// <param name="form">What it must be.</param>
+    /// <param name="flawOf">What is wrong with a text, or nothing where the form says it; null: it is right.</param>
+    public static string? Read(ConfigurationObject section, string key, string form, Func<string, string?> flawOf)
+    {
+        var (given, file) = (section.Find(key), section.Find($"{key}File"));
+        if (given is not null && file is not null)
+        {
+            file.Refuse($"must not stand beside \"{key}\"; remove one of them");
+            return null;
+        }
+
+        if ((given ?? file) is not { } value) return null;
+        string? text = null;
+        var rule = $"must be {form}";
+        if (value == given) value.TryString(out text);
+        else if (value.Text("the path of a file", lengthMax: 4096) is { } path && ReadFile(value, path) is { } held)
+            (text, rule) = (held.Trim(), $"the file {path} must hold {form}");
+        else return null;
+        var flaw = text is null ? "" : flawOf(text);
+        if (flaw is null) return text;
+        value.Refuse(flaw.Length == 0 ? rule : $"{rule}: {flaw}");
+        return null;
+    }
+
+    /// <summary>The text of a file with tokens or keys; null (and a problem) where it cannot be read.</summary>
+    public static string? ReadFile(ConfigurationValue value, string path)
+    {
+        try
+        {
+            if (new FileInfo(path) is not { Length: > FileBytesMax }) return UserFile.Read(path);
+            value.Refuse($"the file {path} is too long for keys");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException
+            or NotReadableException)
+        {
+            value.Refuse($"the file {path} cannot be read: {failure.Message}");
+        }
+
+        return null;
+    }
 
     /// <summary>Whether the value of a key (with or without its sections) is a secret. Misspelt names count too.</summary>
     public static bool IsSecret(string path) => SecretName().IsMatch(path);

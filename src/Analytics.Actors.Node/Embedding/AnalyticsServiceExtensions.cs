@@ -1,7 +1,5 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Embedding;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
 // Where applications look for what they can add.

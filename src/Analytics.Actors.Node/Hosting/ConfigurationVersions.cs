@@ -46,11 +46,9 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         [.. (await store.PinRulesAsync([.. RoutingRules.Readers(pipeline)], cancellation).ConfigureAwait(false))
             .Select(rule => new PlannedChange(rule.Name, $"{rule.Stored} -> {rule.Given}", RoutingRules.ReadersStay))];
 
-    /// <summary>A version as a pipeline; null where the store does not have it.</summary>
-    public async Task<PipelineConfiguration?> ReadAsync(long number, CancellationToken cancellation) =>
-        await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false) is { } version ? Parse(version) : null;
-
-    /// <summary>The same of a version by which records are only taken apart: whether this node could run it does not matter.</summary>
+    /// <summary>
+    /// A version by which records are only taken apart: whether this node could run it does not matter. Null where the store does not have it.
+    /// </summary>
     public async Task<PipelineConfiguration?> ReadOldAsync(long number, CancellationToken cancellation)
     {
         if (await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false) is not { } version) return null;

@@ -78,10 +78,11 @@ internal sealed class ConfigurationWatch(
 
     private async Task LookAsync()
     {
+        // First: a newer version that cannot be taken over may stay for long, and outputs to a topic that is there again need not wait for it.
+        if (await mend(stopping.Token).ConfigureAwait(false) is { } mended) shards.Post(new ConfigurationChanged(current = mended));
         var stored = await store.ReadConfigurationAsync(null, stopping.Token).ConfigureAwait(false);
         string? refused = null;
         if (stored is not null && stored.Number > current.ConfigurationVersion) refused = await TakeOverAsync(stored).ConfigureAwait(false);
-        else if (await mend(stopping.Token).ConfigureAwait(false) is { } mended) shards.Post(new ConfigurationChanged(current = mended));
         // It is looked at again and again, and told once.
         if (refused is not null && refused != problem) observer.Warned(refused);
         problem = refused;

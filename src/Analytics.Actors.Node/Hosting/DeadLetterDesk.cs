@@ -131,15 +131,20 @@ internal sealed class DeadLetterDesk : IDisposable
                     // The epoch first: what is read after it was seen is what this owner would know.
                     var epoch = await EpochAsync(shard).ConfigureAwait(false);
                     var left = order.Limit - done.Count;
-                    var letters = await desk.store.ReadDeadLettersAsync(shard, filter, above, Math.Clamp(left, 1, AtOnce), cancellation).ConfigureAwait(false);
-                    if (letters.Count == 0) break;
+                    var found = await desk.store.ReadDeadLettersAsync(shard, filter, above, left > 0 ? Math.Min(left, AtOnce) : AtOnce, cancellation)
+                        .ConfigureAwait(false);
+                    if (found.Count == 0) break;
+                    above = found[^1].Id.Number;
+                    // What this very order has replayed may have failed again by now, and would do so up to the limit.
+                    var closed = done.ToHashSet();
+                    var letters = found.Where(letter => letter.Letter.ReplayOf is not { } before || !closed.Contains(before)).ToList();
+                    if (letters.Count == 0) continue;
                     if (left <= 0)
                     {
                         more = true;
                         return;
                     }
 
-                    above = letters[^1].Id.Number;
                     if (epoch is null)
                     {
                         if (await PassOnAsync(shard, letters.Select(letter => letter.Id).ToList(), cancellation).ConfigureAwait(false)) continue;

@@ -1,20 +1,15 @@
-using Akka.Hosting;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Upgrade;
 using Microsoft.Extensions.Logging;
-using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -38,8 +33,7 @@ internal sealed class NodeHost : IAsyncDisposable
     private LoopWatch? loopWatch;
     private readonly TaskCompletionSource<NodeEnd> ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly OutputTopics topics;
-    private volatile IReadOnlyDictionary<string, string> missingTopics = new Dictionary<string, string>();
-    private long missedAt;
+    private readonly MissingTopics missing;
 
     private volatile bool hasStarted;
     private volatile bool isStopped;
@@ -65,6 +59,8 @@ internal sealed class NodeHost : IAsyncDisposable
             },
             "{Client}: {Message}", entry.Client, entry.Message);
         topics = new OutputTopics(options.Group, parts.Kafka, kafkaLog);
+        missing = new MissingTopics(Observer, logger, parts.Time);
+        Stored = new StoredRows(parts.Store, () => Pipeline);
     }
 
     /// <summary>The newest lines of the log.</summary>
@@ -94,8 +90,8 @@ internal sealed class NodeHost : IAsyncDisposable
     /// <summary>Why the node does not run the newest version of the configuration; null where it does, or will in a moment.</summary>
     public string? ConfigurationProblem => configurations?.Problem;
 
-    /// <summary>Topics that modules write to, are not there and cannot be made, with what to do: outputs to them wait until they are there.</summary>
-    public IReadOnlyDictionary<string, string> MissingTopics => missingTopics;
+    /// <summary>See <see cref="Hosting.MissingTopics"/>.</summary>
+    public IReadOnlyDictionary<string, string> MissingTopics => missing.All;
     public string StoreId { get; private set; } = "";
     public DateTimeOffset StartedAt { get; private set; }
     public ShardSettings? ShardSettings { get; private set; }
@@ -135,6 +131,9 @@ internal sealed class NodeHost : IAsyncDisposable
     /// <returns>Why that cannot be done; null: calls that begin from now on run it.</returns>
     public async Task<string?> ReloadModuleAsync(string module, string by) =>
         pool is not null ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : options.Roles.Shard ? "the node is starting" : null;
+
+    /// <summary>What all shards have in the store.</summary>
+    public StoredRows Stored { get; }
 
     /// <summary>The code of the modules that the node runs.</summary>
     internal NodeModules Modules { get; }
@@ -192,97 +191,43 @@ internal sealed class NodeHost : IAsyncDisposable
     public async Task StartAsync(CancellationToken cancellation)
     {
         StartedAt = parts.Time.GetUtcNow();
-        if (options.WithoutEffect.Count > 0)
-            logger.LogInformation(
-                "SettingsWithoutEffect: {Settings}: accepted, and nothing depends on them: nodes with the role shard read the sources themselves",
-                string.Join(", ", options.WithoutEffect));
-        if (options.MaxRecordBytes > KafkaClientOptions.UsualRequestBytesMax)
-            logger.LogWarning(
-                "LargeRecords: maxRecordBytes is {Bytes}: the largest are written only where the brokers' socket.request.max.bytes, by default {Usual}, "
-                    + "is above it", options.MaxRecordBytes, KafkaClientOptions.UsualRequestBytesMax);
-        var identity = await OpenStoreAsync(cancellation).ConfigureAwait(false);
+        TellOfOptions();
+        var waits = new StartWaits(options, parts, logger, cancellation);
+        var identity = await waits.OpenStoreAsync().ConfigureAwait(false);
         (StoreId, ShardsEver) = (identity.StoreId, identity.ShardsEver);
         StartRegistrar();
         // What follows takes as long as joining does.
-        membership = new ClusterMembership(MemberSettings(), Cluster!, options.Cluster.Seeds, () => hasStarted ? brokers?.SilentFor : null, logger);
-        membership.Start();
+        Join();
         var versions = new ConfigurationVersions(parts.Store, options);
         var (current, pipeline) = await versions.BeginAsync(parts.Pipeline, StartedAt, logger, cancellation).ConfigureAwait(false);
         Observer.Use(pipeline);
         // Where sources have been read, there is work that a topic which is missing since then must not stop.
         var isRunning = (await parts.Store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Count > 0;
-        lookup = new PositionLookup(parts.Kafka, $"{options.Group}.router", kafkaLog);
+        lookup = new PositionLookup(parts.Kafka, ShardSettings.PositionsGroupOf(options.Group), kafkaLog);
         brokers = new BrokerContact(lookup, $"{options.Group}.dead-letters", parts.Time);
         // At a first start the topic is not there yet, and to ask for it may create it.
         if (isRunning) brokers.Start();
-        var found = await FindTopicsAsync(pipeline, isRunning, cancellation).ConfigureAwait(false);
-        Miss(found.Missing);
-        ShardSettings = new ShardSettings
-        {
-            Pipeline = pipeline,
-            ConfigurationVersion = current.Number,
-            Group = options.Group,
-            ShardCount = options.Shards,
-            StoreId = StoreId,
-            Earlier = identity.Earlier,
-            PartitionCounts = found.Counts,
-            TopicBytesMax = found.Bytes,
-            RecordBytesMax = options.MaxRecordBytes,
-            TimestampAheadMaxMs = (long)options.MaxTimestampAhead.TotalMilliseconds,
-            CallsMax = options.Limits.CallsInFlight,
-            LettersKeptMs = (long)options.DeadLetters.Kept.TotalMilliseconds,
-            LettersKeptMax = options.DeadLetters.KeptPerShard,
-            StationsMax = options.Limits.Entities,
-            PassivateAfterMs = (long)options.Limits.PassivateAfter.TotalMilliseconds,
-            ArrivalsMax = options.Limits.MailboxMessages,
-            ArrivalBytesMax = options.Limits.MailboxBytes,
-            ApplyTimes = parts.ApplyTimes,
-            LogEndsAreTold = true,
-        };
-        if (!current.HasWaves) ShardSettings = ShardSettings with { ConfigurationVersion = await UpgradeAsync(cancellation).ConfigureAwait(false) };
-        var outputs = new OutputProducers(parts.Kafka,
-            () => [.. ShardSettings.PartitionCounts.Keys.Where(topic => topics.IsWritten(topic, ShardSettings.Pipeline) && !missingTopics.ContainsKey(topic))],
-            kafkaLog);
-        if (ShardSettings.TopicBytesMax.Count > 0) outputs.Fit(ShardSettings.TopicBytesMax.Values.Min());
-        Shards = new NodeLoop(
-            new NodeSettings
-            {
-                Shards = ShardSettings,
-                CheckpointIntervalMs = (long)options.Checkpoint.Idle.TotalMilliseconds,
-                UrgentIntervalMs = (long)options.Checkpoint.Waiting.TotalMilliseconds,
-                ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
-                Seed = Random.Shared.Next(),
-            },
-            parts.Store, outputs, Observer, options.NodeId, options.Limits.MailboxBytes, parts.Time);
-        Shards.Miss(missingTopics.Keys.ToHashSet());
+        var found = await waits.FindTopicsAsync(topics, pipeline, isRunning).ConfigureAwait(false);
+        missing.Note(found.Missing);
+        ShardSettings = SettingsOf(current.Number, pipeline, identity, found);
+        if (!current.HasWaves)
+            ShardSettings = ShardSettings with { ConfigurationVersion = await waits.UpgradeAsync(ShardSettings, lookup, kafkaLog).ConfigureAwait(false) };
+        Shards = NewLoop(ShardSettings);
+        Shards.Miss(missing.All.Keys.ToHashSet());
         // The client looks up a topic that it does not know once a second: the first results would wait for that.
         await Shards.PrepareOutputsAsync().ConfigureAwait(false);
         if (options.Roles.Shard)
         {
             pool = new ModulePool(Modules.Use(pipeline), options.Pools, Shards.Post, Observer.CallFinished);
-            if (parts.LinesUp && pipeline.Modules.Values.FirstOrDefault(module => module.Enabled && !Modules.IsInstalled(module.Name)) is { } missing)
-                throw new ReshardRefusedException($"calls of {missing.Name} may be owed, and its code is not here: run this where a node runs");
+            if (parts.LinesUp && pipeline.Modules.Values.FirstOrDefault(module => module.Enabled && !Modules.IsInstalled(module.Name)) is { } absent)
+                throw new ReshardRefusedException($"calls of {absent.Name} may be owed, and its code is not here: run this where a node runs");
         }
 
-        await AwaitOthersAsync(OthersWithAnotherStoreAsync, cancellation).ConfigureAwait(false);
+        await waits.AwaitOtherStoresAsync(lookup, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], ShardSettings).ConfigureAwait(false);
         if (!isRunning) brokers.Start();
-        Shards.IsOurs = membership.RunsAsync;
+        Shards.IsOurs = membership!.RunsAsync;
         Shards.Tell = membership.Tell;
-        if (options.Roles.Shard)
-        {
-            var group = $"{options.Group}.sources";
-            var traces = new RecordTraces(group, options.Telemetry.TraceRatio, Shards.Runs);
-            streams = new SourceConsumers(parts.Kafka, group, version => opener!.SettingsOf(version),
-                read =>
-                {
-                    traces.Note(read.Run);
-                    Shards.Take(read);
-                },
-                partition => opener!.Lose(partition), partition => Shards.Runs(ShardSettings!.TellerOf(partition)), Observer, lookup.Rights, kafkaLog);
-            opener = new SourceOpener(ShardSettings, TopicsToRead(pipeline), parts.Store, lookup, versions, Shards, Observer, options.NodeId,
-                options.Commit.Interval, parts.Time, parts.LinesUp);
-        }
-
+        if (options.Roles.Shard) ReadSources(Shards, lookup, versions);
         Progress = new ReadProgress(Shards, streams, opener, () => ShardSettings);
         Shards.Start(streams, pool);
         loopWatch = new LoopWatch(() => Shards.Completion.IsCompleted ? null : Shards.Turns, parts.Time);
@@ -398,10 +343,6 @@ internal sealed class NodeHost : IAsyncDisposable
     /// <summary>What the brokers do not let this node read for want of a right: partition, topic or group, and their words.</summary>
     public IReadOnlyDictionary<string, string> MissingRights => lookup?.Rights.All ?? new Dictionary<string, string>();
 
-    /// <summary>What the store knows of partitions, of the whole cluster.</summary>
-    public async Task<IReadOnlyDictionary<TopicPartition, PartitionRow>> StoredPositionsAsync() =>
-        (await parts.Store.UpdateSourcesAsync([], CancellationToken.None).ConfigureAwait(false)).ToDictionary(row => row.Partition);
-
     /// <summary>The calls that this node owes.</summary>
     public async Task<OwedCalls> OwedCallsAsync() =>
         Shards is { } shards
@@ -411,111 +352,81 @@ internal sealed class NodeHost : IAsyncDisposable
     /// <summary>The shard that a station is in.</summary>
     public ShardId ShardOf(string station) => new(Core.Records.Murmur2.Partition(station, options.Shards));
 
-    /// <summary>The rows of one station and of its windows, as the last checkpoint left them.</summary>
-    public async Task<IReadOnlyList<EntityState>> ReadStationAsync(ShardId shard, string station) =>
-        await parts.Store.ReadStationsAsync(shard, [station], StationRows.WindowKeys([station], Pipeline), CancellationToken.None).ConfigureAwait(false);
-
-    /// <summary>Who took a shard over last.</summary>
-    public async Task<ShardOwner> OwnerAsync(ShardId shard) => await parts.Store.OwnerAsync(shard, CancellationToken.None).ConfigureAwait(false);
-
-    /// <summary>The rows of these stations themselves, without their windows; one that owes nothing and waits for nothing has none.</summary>
-    public async Task<IReadOnlyList<EntityState>> ReadStationRowsAsync(ShardId shard, IReadOnlyList<string> stations) =>
-        await parts.Store.ReadEntitiesAsync(shard, EntityKind.Station, stations, CancellationToken.None).ConfigureAwait(false);
-
-    /// <summary>A page of the rows of a shard's windows, in order of their keys, of all its stations; for looking at, not for running it.</summary>
-    public async Task<IReadOnlyList<EntityState>> ReadWindowsAsync(ShardId shard, string? after, int limit) =>
-        await parts.Store.ReadPageAsync(shard, EntityKind.Window, after, limit, CancellationToken.None).ConfigureAwait(false);
-
-    private async Task<StoreIdentity> OpenStoreAsync(CancellationToken cancellation)
+    private void TellOfOptions()
     {
-        StoreIdentity? identity = null;
-        await AwaitOthersAsync(
-            async () =>
-            {
-                try
-                {
-                    identity = await parts.Store.OpenAsync(options.Group, options.Shards, cancellation).ConfigureAwait(false);
-                    return null;
-                }
-                catch (EarlierNodesException running)
-                {
-                    return running.Message;
-                }
-            }, cancellation).ConfigureAwait(false);
-        return identity!;
+        if (options.WithoutEffect.Count > 0)
+            logger.LogInformation(
+                "SettingsWithoutEffect: {Settings}: accepted, and nothing depends on them: nodes with the role shard read the sources themselves",
+                string.Join(", ", options.WithoutEffect));
+        if (options.MaxRecordBytes > KafkaClientOptions.UsualRequestBytesMax)
+            logger.LogWarning(
+                "LargeRecords: maxRecordBytes is {Bytes}: the largest are written only where the brokers' socket.request.max.bytes, by default {Usual}, "
+                    + "is above it", options.MaxRecordBytes, KafkaClientOptions.UsualRequestBytesMax);
     }
 
-    // After a reboot a node may well be there before its brokers. One that has never worked says at once that they do not answer: their
-    // address may be wrong.
-    private async Task<FoundTopics> FindTopicsAsync(PipelineConfiguration pipeline, bool hasWorked, CancellationToken cancellation)
+    private void Join()
     {
-        for (var isTold = false; ; isTold = true)
-        {
-            try
-            {
-                return await topics.PrepareAsync(pipeline, NoCounts, isAgain: false, cancellation).ConfigureAwait(false);
-            }
-            catch (BrokerUnavailableException away) when (!hasWorked)
-            {
-                throw new BrokerUnavailableException(
-                    $"{away.Message}; kafka.bootstrapServers, or KAFKA_BOOTSTRAP_SERVERS, names the brokers, and analytics broker starts one to try", away);
-            }
-            catch (BrokerUnavailableException away)
-            {
-                if (!isTold) logger.LogWarning("NodeWaits: for Kafka at {Brokers}: {Reason}", options.Kafka.BootstrapServers, away.Message);
-                await Task.Delay(TimeSpan.FromSeconds(1), parts.Time, cancellation).ConfigureAwait(false);
-            }
-        }
+        var member = new ClusterSystemSettings(
+            TransportSetup.Of(options, Cluster!.KnowsAsync), options.Roles.Names, options.Shards, options.StopDeadline, Cluster.Store, parts.Logging,
+            parts.Akka);
+        membership = new ClusterMembership(member, Cluster, options.Cluster.Seeds, () => hasStarted ? brokers?.SilentFor : null, logger);
+        membership.Start();
     }
 
-    private async Task<long> UpgradeAsync(CancellationToken cancellation)
+    private ShardSettings SettingsOf(long version, PipelineConfiguration pipeline, StoreIdentity identity, FoundTopics found) => new()
     {
-        logger.LogInformation("StoreUpgraded: what an earlier release had on its way through Kafka goes to its stations first");
-        var upgrade = new StoreUpgrade(parts.Store, ShardSettings!, lookup!, parts.Kafka, kafkaLog, text => logger.LogWarning("StoreUpgraded: {Loss}", text));
-        while (true)
-        {
-            try
-            {
-                if (await upgrade.EndAsync(options.NodeId, parts.Time.GetUtcNow(), cancellation).ConfigureAwait(false) is { } version) return version;
-            }
-            catch (BrokerUnavailableException away)
-            {
-                logger.LogWarning("NodeWaits: for Kafka at {Brokers}: {Reason}", options.Kafka.BootstrapServers, away.Message);
-            }
+        Pipeline = pipeline,
+        ConfigurationVersion = version,
+        Group = options.Group,
+        ShardCount = options.Shards,
+        StoreId = identity.StoreId,
+        Earlier = identity.Earlier,
+        PartitionCounts = found.Counts,
+        TopicBytesMax = found.Bytes,
+        RecordBytesMax = options.MaxRecordBytes,
+        TimestampAheadMaxMs = (long)options.MaxTimestampAhead.TotalMilliseconds,
+        CallsMax = options.Limits.CallsInFlight,
+        LettersKeptMs = (long)options.DeadLetters.Kept.TotalMilliseconds,
+        LettersKeptMax = options.DeadLetters.KeptPerShard,
+        StationsMax = options.Limits.Entities,
+        PassivateAfterMs = (long)options.Limits.PassivateAfter.TotalMilliseconds,
+        ArrivalsMax = options.Limits.MailboxMessages,
+        ArrivalBytesMax = options.Limits.MailboxBytes,
+        ApplyTimes = parts.ApplyTimes,
+        LogEndsAreTold = true,
+    };
 
-            await Task.Delay(TimeSpan.FromSeconds(1), parts.Time, cancellation).ConfigureAwait(false);
-        }
+    private NodeLoop NewLoop(ShardSettings settings)
+    {
+        var outputs = new OutputProducers(parts.Kafka,
+            () => [.. ShardSettings!.PartitionCounts.Keys.Where(topic => topics.IsWritten(topic, ShardSettings.Pipeline) && !missing.All.ContainsKey(topic))],
+            kafkaLog);
+        if (settings.TopicBytesMax.Count > 0) outputs.Fit(settings.TopicBytesMax.Values.Min());
+        return new NodeLoop(
+            new NodeSettings
+            {
+                Shards = settings,
+                CheckpointIntervalMs = (long)options.Checkpoint.Idle.TotalMilliseconds,
+                UrgentIntervalMs = (long)options.Checkpoint.Waiting.TotalMilliseconds,
+                ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
+                Seed = Random.Shared.Next(),
+            },
+            parts.Store, outputs, Observer, options.NodeId, options.Limits.MailboxBytes, parts.Time);
     }
 
-    private async Task<string?> OthersWithAnotherStoreAsync()
+    private void ReadSources(NodeLoop shards, PositionLookup positions, ConfigurationVersions versions)
     {
-        try
-        {
-            var others = await GroupNote.OthersAsync(
-                lookup!, [.. TopicsToRead(Pipeline).Select(topic => topic.Name)], store => store == StoreId || ShardSettings!.Earlier.Contains(store),
-                parts.Time).ConfigureAwait(false);
-            return others.Count == 0 ? null
-                : $"{string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal))} of the group \"{options.Group}\" runs "
-                    + $"with another database than this node: "
-                    + $"give it the same store, or another group; it starts once that node has stopped, or {others.Max(other => other.GoneAfterMs) / 1_000} "
-                    + $"s after it was killed";
-        }
-        catch (BrokerUnavailableException)
-        {
-            // A group that cannot be asked has told nobody of itself either.
-            return null;
-        }
-    }
-
-    /// <summary>Waits while other nodes are in the way, and tells which.</summary>
-    /// <param name="findAsync">Who they are; null: nobody.</param>
-    private async Task AwaitOthersAsync(Func<Task<string?>> findAsync, CancellationToken cancellation)
-    {
-        for (var told = ""; await findAsync().ConfigureAwait(false) is { } reason; told = reason)
-        {
-            if (reason != told) logger.LogWarning("NodeWaits: {Reason}", reason);
-            await Task.Delay(TimeSpan.FromSeconds(1), parts.Time, cancellation).ConfigureAwait(false);
-        }
+        var group = $"{options.Group}.sources";
+        var traces = new RecordTraces(group, options.Telemetry.TraceRatio, shards.Runs);
+        streams = new SourceConsumers(parts.Kafka, group, version => opener!.SettingsOf(version),
+            read =>
+            {
+                traces.Note(read.Run);
+                shards.Take(read);
+            },
+            partition => opener!.Lose(partition), partition => shards.Runs(ShardSettings!.TellerOf(partition)), Observer, positions.Rights, kafkaLog);
+        opener = new SourceOpener(ShardSettings!, TopicsToRead(Pipeline), parts.Store, positions, versions, shards, Observer, options.NodeId,
+            options.Commit.Interval, parts.Time, parts.LinesUp);
     }
 
     private void StartRegistrar()
@@ -529,19 +440,6 @@ internal sealed class NodeHost : IAsyncDisposable
         _ = Cluster.Dismissed.ContinueWith(
             dismissed => ending.TrySetResult(new NodeEnd(true, dismissed.Result)), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default);
-    }
-
-    private ClusterSystemSettings MemberSettings()
-    {
-        // A SQLite file is on one machine, and so is its cluster.
-        var isAlone = options.Store.Url is null;
-        var host = options.Cluster.Host ?? (isAlone ? "127.0.0.1" : TransportSetup.Everywhere);
-        var publicHost = options.Cluster.Host
-            ?? (isAlone ? host : NodeRoles.HostOf(options.Advertise) ?? OwnAddress.Toward([.. options.Store.Hosts, .. options.Kafka.Hosts]));
-        var certificate = options.Cluster is { Certificate: { } file, Key: { } key } ? NodeCertificate.Load(file, key) : NodeCertificate.Make(options.NodeId);
-        return new ClusterSystemSettings(
-            new TransportSetup(host, publicHost, options.Cluster.Port, certificate, options.MaxRecordBytes, Cluster!.KnowsAsync), options.Roles.Names,
-            options.Shards, options.StopDeadline, Cluster.Store, parts.Logging, parts.Akka);
     }
 
     private async Task<NodeReading> ReadAsync()
@@ -581,7 +479,7 @@ internal sealed class NodeHost : IAsyncDisposable
     // Null where outputs go where they went. One that does not take them may have been deleted.
     private async Task<ShardSettings?> LookForTopicsAsync(CancellationToken cancellation)
     {
-        if ((missingTopics.Count == 0 && Shards!.OutputsWaiting.Count == 0) || parts.Time.GetElapsedTime(missedAt) < MissingAgain) return null;
+        if ((missing.All.Count == 0 && Shards!.OutputsWaiting.Count == 0) || !missing.AreDue) return null;
         try
         {
             var settings = With(await topics.PrepareAsync(Pipeline, ShardSettings!.PartitionCounts, isAgain: true, cancellation).ConfigureAwait(false));
@@ -597,30 +495,14 @@ internal sealed class NodeHost : IAsyncDisposable
     // Topics of before stay known: an answer may still have to leave for them.
     private ShardSettings With(FoundTopics found)
     {
-        Miss(found.Missing);
+        if (missing.Note(found.Missing)) Shards!.Miss(found.Missing.Keys.ToHashSet());
         var counts = new Dictionary<string, int>(found.Counts, StringComparer.Ordinal);
         foreach (var (topic, count) in ShardSettings!.PartitionCounts) counts.TryAdd(topic, count);
         return ShardSettings with { PartitionCounts = counts, TopicBytesMax = found.Bytes };
     }
 
-    private void Miss(IReadOnlyDictionary<string, string> missing)
-    {
-        var isChanged = !missing.Keys.ToHashSet().SetEquals(missingTopics.Keys);
-        foreach (var (topic, why) in missing.Where(topic => !missingTopics.ContainsKey(topic.Key)))
-            Observer.Warned($"outputs to {topic} wait, everything else goes on: {why}");
-        foreach (var topic in missingTopics.Keys.Except(missing.Keys)) logger.LogInformation("TopicFound: {Topic} is there, and outputs to it go on", topic);
-        missingTopics = missing;
-        missedAt = parts.Time.GetTimestamp();
-        if (isChanged) Shards?.Miss(missing.Keys.ToHashSet());
-    }
-
     private static readonly string LoopHangs = $"the shards' loop has not moved for {LoopWatch.Patience.TotalSeconds:0} s";
     private static readonly TimeSpan HungStop = TimeSpan.FromSeconds(3);
-
-    private static readonly IReadOnlyDictionary<string, int> NoCounts = new Dictionary<string, int>();
-
-    // How often a topic that is missing is looked for.
-    private static readonly TimeSpan MissingAgain = TimeSpan.FromSeconds(5);
 
     // How long a loop may take to answer a question before it counts as held up.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(2);

@@ -5,9 +5,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Storage;
@@ -81,9 +79,6 @@ internal sealed class NodeLoop : IShardOwner
 
     /// <summary>See <see cref="OutputLanes.Miss"/>.</summary>
     public void Miss(IReadOnlySet<string> topics) => lanes.Miss(topics);
-
-    /// <summary>What was not finished of the shards that were released so far, one line each.</summary>
-    public IReadOnlyList<string> Unfinished => moves.Unfinished;
 
     /// <summary>Called with a version of the configuration that a shard waits for. Set before the start.</summary>
     public Action<long>? ConfigurationWanted { get; set; }

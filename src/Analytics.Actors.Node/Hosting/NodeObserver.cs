@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
@@ -8,9 +7,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Metrics;
@@ -20,7 +17,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting;
 
 /// <summary>
-/// Hears what happens in a node and turns it into counters, metrics, log events and the list of recent problems. It never
+/// Hears what happens in a node and turns it into metrics, log events and the list of recent problems. It never
 /// changes what happens. Methods are called from several threads.
 /// </summary>
 internal sealed class NodeObserver : IDisposable
@@ -39,7 +36,6 @@ internal sealed class NodeObserver : IDisposable
     private readonly ILogger logger;
     private readonly string node;
     private readonly TimeProvider time;
-    private readonly ConcurrentDictionary<string, string> stopped = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> toldOfMisplaced = new(StringComparer.Ordinal);
 
     private readonly NoticeLog notices;
@@ -85,9 +81,6 @@ internal sealed class NodeObserver : IDisposable
         IReadOnlyList<(string, string)> (module) => module.DependsOn.Select(name => (name, pipeline.Modules[name].OutputTopic)).ToList(),
         StringComparer.Ordinal);
 
-    /// <summary>Counters since the start, for health, reports and the live view.</summary>
-    public NodeCounters Counters { get; } = new();
-
     public NodeMetrics Metrics { get; } = new();
 
     public RecentProblems Problems { get; } = new();
@@ -103,12 +96,6 @@ internal sealed class NodeObserver : IDisposable
 
     public ReadRates Sources { get; }
 
-    /// <summary>Partitions that are not read any more, with the reason.</summary>
-    public IReadOnlyDictionary<string, string> StoppedPartitions => stopped;
-
-    /// <summary>The same as partitions.</summary>
-    public IReadOnlyCollection<TopicPartition> StoppedLogs => Metrics.StoppedPartitions;
-
     /// <summary>Why the store did not do its last work; null while it does.</summary>
     public string? StoreFailure { get; private set; }
 
@@ -123,7 +110,7 @@ internal sealed class NodeObserver : IDisposable
             switch (happened)
             {
                 case BatchAnswered answered:
-                    Counters.Answers++;
+                    Metrics.Answers++;
                     if (logger.IsEnabled(LogLevel.Debug))
                         logger.LogDebug(Answer, "BatchAnswer: {StationId} answered {BatchId} of {Module}", answered.Station, answered.BatchId, answered.Module);
                     break;
@@ -131,28 +118,23 @@ internal sealed class NodeObserver : IDisposable
                     CallHasEnded(ended, nowMs);
                     break;
                 case BatchOpened opened:
-                    Counters.BatchesOpened++;
+                    Metrics.BatchesOpened++;
                     if (logger.IsEnabled(LogLevel.Debug))
                         logger.LogDebug(Opened, "BatchOpened: {BatchId} of {Module}, expected {Expected}", opened.BatchId, opened.Module, opened.Expected);
                     break;
                 case BatchCompleted completed:
-                    Counters.BatchEnded(completed.Module, false);
-                    if (completed.Results > 0) Metrics.BatchCompleted(completed.Results);
-                    else Metrics.BatchEmpty();
+                    Metrics.BatchEnded(completed.Module, timedOut: false, completed.Results);
                     break;
                 case BatchTimedOut timedOut:
-                    Counters.BatchEnded(timedOut.Module, true);
-                    Metrics.BatchTimedOut();
-                    if (timedOut.Results == 0) Metrics.BatchEmpty();
+                    Metrics.BatchEnded(timedOut.Module, timedOut: true, timedOut.Results);
                     Tell("batch-timeout", "", $"{timedOut.BatchId} of {timedOut.Module}: {timedOut.Results} of {timedOut.Expected} stations");
                     logger.LogInformation(TimedOut, "BatchTimedOut: {BatchId} of {Module}, {Results} of {Expected} stations", timedOut.BatchId, timedOut.Module,
                         timedOut.Results, timedOut.Expected);
                     break;
                 case Uploaded uploaded:
-                    Counters.Uploaded(uploaded.Topic);
+                    Metrics.Uploaded(uploaded.Topic);
                     break;
                 case DeadLettered dead:
-                    Counters.DeadLettered(dead.Letter.Reason.Code);
                     LastHour.DeadLettered(nowMs);
                     Metrics.DeadLettered(dead.Letter.Source.Topic, dead.Letter.Reason.Code);
                     if (dead.Letter is { Station.Length: > 0, Form: not RejectedForm.Internal })
@@ -169,14 +151,12 @@ internal sealed class NodeObserver : IDisposable
                     logger.LogInformation(Steered, "StationSteered: {StationId} {Order} by {By}", steered.Station, steered.Order, steered.By);
                     break;
                 case RecordMissing missing:
-                    Counters.Missing++;
                     Metrics.RecordsMissing(missing.Source.Topic, 1);
                     Tell("record-missing", "", $"shard {missing.Shard} never got offset {missing.Offset} of {missing.Source}");
                     logger.LogError(Missing, "RecordMissing: shard {Shard} never got offset {Offset} of {Source}", missing.Shard, missing.Offset,
                         missing.Source);
                     break;
                 case BatchRevised revised:
-                    Counters.Revisions++;
                     Metrics.BatchRevised();
                     logger.LogDebug(Revised, "BatchRevised: {BatchId} of {Module}, revision {Revision} with {Results} stations", revised.BatchId,
                         revised.Module, revised.Revision, revised.Results);
@@ -189,12 +169,10 @@ internal sealed class NodeObserver : IDisposable
                         forgotten.Module);
                     break;
                 case RecordMisplaced misplaced:
-                    Counters.Misplaced(misplaced.Partition);
-                    Metrics.RecordMisrouted(misplaced.Partition.Topic);
+                    Metrics.RecordMisplaced(misplaced.Partition);
                     TellOfMisplaced(misplaced, nowMs);
                     break;
                 case AnswerLate late:
-                    Counters.LateAnswers++;
                     Metrics.BatchAnswersLate(1);
                     logger.LogDebug(Late, "AnswerLate: {StationId} answered {BatchId} of {Module} when it was no longer kept", late.Station, late.BatchId,
                         late.Module);
@@ -220,7 +198,6 @@ internal sealed class NodeObserver : IDisposable
                     Metrics.RecordWithoutValue(empty.Source.Topic);
                     break;
                 case OrderLate late:
-                    Counters.LateOrders += late.Count;
                     Metrics.LateItems(late.Topic, late.Count);
                     break;
                 case GlobalCached cached:
@@ -249,17 +226,12 @@ internal sealed class NodeObserver : IDisposable
     }
 
     /// <summary>One attempt has ended, or its time is up; on the pool's threads.</summary>
-    public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome)
-    {
-        Counters.CallRan(module, elapsed);
-        Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
-    }
+    public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome) => Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
 
     public void Fetched(RecordRun run)
     {
         var (partition, count) = (run.Partition, run.Records.Count);
         Sources.Fetched(partition, count, run.Records[count - 1].TimestampMs);
-        Counters.Fetched(partition.Topic, count);
         LastHour.Fetched(time.GetUtcNow().ToUnixTimeMilliseconds(), count);
         Metrics.RecordsFetched(partition.Topic, count);
         if (logger.IsEnabled(LogLevel.Debug)) logger.LogDebug(Records, "Fetched: {Count} records of {Topic}", count, partition.Topic);
@@ -268,12 +240,10 @@ internal sealed class NodeObserver : IDisposable
     public void SendBegins() => Sending.Begun();
 
     /// <summary>A message has its outcome.</summary>
-    public void SendEnded(string topic, TimeSpan elapsed, bool sent, bool isOutput)
+    public void SendEnded(string topic, TimeSpan elapsed, bool sent)
     {
         Sending.Ended(sent);
-        if (!sent) return;
-        Metrics.Produced(topic, elapsed.TotalSeconds);
-        if (isOutput) Counters.Sent(elapsed);
+        if (sent) Metrics.Produced(topic, elapsed.TotalSeconds);
     }
 
     public void Committed(IReadOnlyList<ShardCheckpoint> checkpoints, IReadOnlyList<CheckpointOutcome> outcomes, TimeSpan elapsed)
@@ -287,7 +257,6 @@ internal sealed class NodeObserver : IDisposable
             foreach (var entry in checkpoint.OutboxAdded) bytes += entry.Value.Length;
         }
 
-        Counters.Committed(elapsed, bytes);
         Metrics.CheckpointCommitted(elapsed.TotalSeconds, bytes, checkpoints.Count);
         foreach (var outcome in outcomes)
         {
@@ -349,7 +318,8 @@ internal sealed class NodeObserver : IDisposable
         var topic = record.Partition.Topic;
         if (toldOfMisplaced.TryGetValue(topic, out var toldMs) && nowMs - toldMs is >= 0 and < 60_000) return;
         toldOfMisplaced[topic] = nowMs;
-        var text = $"{topic} is declared as keyed by station, and {Counters.MisplacedOf(topic)} records were not in their station's partition, or had "
+        var count = Metrics.MisplacedByPartition.Sum(partition => partition.Key.Topic == topic ? partition.Value : 0);
+        var text = $"{topic} is declared as keyed by station, and {count} records were not in their station's partition, or had "
             + $"another key, since the start; "
             + $"the last one is offset {record.Offset} of {record.Partition}. They are applied all the same, at the cost of a way through another log: let "
             + $"the producer use the station id as the key, and Kafka's own partitioner (murmur2)";
@@ -380,20 +350,15 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>The partition is not read any more until somebody decides; told again, only the reason is kept up.</summary>
     public void PartitionStopped(TopicPartition partition, string reason)
     {
-        Metrics.PartitionStopped(partition);
-        var known = stopped.TryGetValue(partition.ToString(), out var before) && before == reason;
-        stopped[partition.ToString()] = reason;
-        if (known) return;
+        var isKnown = Metrics.StoppedPartitions.GetValueOrDefault(partition) == reason;
+        Metrics.PartitionStopped(partition, reason);
+        if (isKnown) return;
         Tell("partition-stopped", "", $"{partition}: {reason}");
         logger.LogError(Stopped, "PartitionStopped: {Partition}: {Reason}", partition, reason);
     }
 
     /// <summary>The partition is read (again), or is no longer this node's.</summary>
-    public void PartitionRead(TopicPartition partition)
-    {
-        Metrics.PartitionStarted(partition);
-        stopped.TryRemove(partition.ToString(), out _);
-    }
+    public void PartitionRead(TopicPartition partition) => Metrics.PartitionStarted(partition);
 
     /// <summary>Reading goes on elsewhere than where it stood.</summary>
     public void Gap(TopicPartition partition, long from, long to, GapReason reason, string text)
@@ -428,7 +393,6 @@ internal sealed class NodeObserver : IDisposable
 
     private void CallHasEnded(CallEnded ended, long nowMs)
     {
-        Counters.CallEnded(ended.Module, ended.Outcome);
         var seconds = Math.Max(0, nowMs - ended.InputMs) / 1000.0;
         if (ended.IsFinal) Metrics.InputProcessed(ended.Module, seconds, ended.Outcome);
         LastHour.CallEnded(nowMs, ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));

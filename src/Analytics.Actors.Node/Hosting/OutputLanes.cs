@@ -46,7 +46,7 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
     private int fruitless;
     private ITimer? timer;
     private ITimer? stallCheck;
-    private bool isDisposed;
+    private volatile bool isDisposed;
 
     /// <summary>Partitions that do not take what waits for them, and why; it is sent again and again.</summary>
     public IReadOnlyDictionary<TopicPartition, string> Waiting =>
@@ -127,7 +127,7 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
         var timestampMs = send.Way == SendWay.Alone ? time.GetUtcNow().ToUnixTimeMilliseconds() : entry.TimestampMs;
         producer.Send(entry.Destination, entry.Key, entry.Value, headers, timestampMs, outcome =>
         {
-            observer.SendEnded(entry.Destination.Topic, time.GetElapsedTime(begun), outcome.Result == SendResult.Sent, isOutput: true);
+            observer.SendEnded(entry.Destination.Topic, time.GetElapsedTime(begun), outcome.Result == SendResult.Sent);
             if (outcome.Result == SendResult.Sent) CrashPoint.Reached(CrashPoint.OutboxSent);
             if (outcome.Result == SendResult.Sent) activity?.SetTag("kafka.offset", outcome.Offset);
             else if (activity is not null) Traces.Fail(activity, outcome.Result.ToString().ToLowerInvariant(), outcome.Error);
@@ -173,7 +173,7 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
         Do((sends, nowMs) =>
         {
             if (end == SendEnd.Acknowledged && send.Way == SendWay.Many) fruitless = 0;
-            if (outcome.IsForbidden && send.Way == SendWay.Many) Renew(send.Producer, outcome);
+            if (outcome.IsForbidden && send.Way == SendWay.Many) Renew(send.Producer, outcome, nowMs, sends);
             var verdict = sender.Ended(send, end, nowMs, sends);
             if (verdict == SendVerdict.Arrived) Arrived(send);
             if (verdict == SendVerdict.Undeliverable) Undeliverable(send, outcome);
@@ -184,7 +184,7 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
             }
             else if (end != SendEnd.Acknowledged)
             {
-                Renew(send.Producer, outcome);
+                Renew(send.Producer, outcome, nowMs, sends);
             }
         });
     }
@@ -238,11 +238,12 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
 
     private void TryMany()
     {
-        (sender.IsAloneOnly, fruitless) = (false, 0);
+        sender.TryMany();
+        fruitless = 0;
         Renew(sender.Producer);
     }
 
-    private void Renew(int ended, SendOutcome outcome)
+    private void Renew(int ended, SendOutcome outcome, long nowMs, List<OutputSend> sends)
     {
         if (isRenewing || ended != sender.Producer) return;
         if (outcome.IsForbidden || ++fruitless > FruitlessMax)
@@ -251,7 +252,7 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
                 observer.Warned(
                     $"outputs go one at a time, which is slow: the brokers let this user have no producer that takes many (before Kafka 2.8 that needs the "
                         + $"right IdempotentWrite to the cluster): {outcome.Error}");
-            sender.IsAloneOnly = true;
+            sender.SendAlone(nowMs, sends);
             return;
         }
 
@@ -265,9 +266,10 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
     {
         if (isRenewing || ended != sender.Producer) return;
         isRenewing = true;
-        _ = Task.Run(() =>
+        _ = Task.Run(async () =>
         {
-            var (next, last) = (producers.New(), many);
+            var (next, last) = (await MakeAsync().ConfigureAwait(false), many);
+            if (next is null) return;
             Do((sends, nowMs) =>
             {
                 (many, isRenewing) = (next, false);
@@ -278,6 +280,26 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
             // The node has stopped meanwhile.
             if (many != next) next.Dispose();
         });
+    }
+
+    // A certificate that is being replaced may be unreadable for a moment. Null: the node has stopped.
+    private async Task<PartitionProducer?> MakeAsync()
+    {
+        for (var isTold = false; !isDisposed; isTold = true)
+        {
+            try
+            {
+                return producers.New();
+            }
+            catch (Exception unmade)
+            {
+                if (!isTold) observer.Warned($"outputs wait, because no producer can be made for them; it is tried again until one can: {unmade.Message}");
+            }
+
+            await Task.Delay(LongestPause, time).ConfigureAwait(false);
+        }
+
+        return null;
     }
 
     private void Report()

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
@@ -133,7 +133,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeParts> makeParts, 
     {
         var keyed = node.ShardSettings!.KeyedTopics.Select(topic => topic.Name).ToList();
         if (keyed.Count == 0) return;
-        using var lookup = new PositionLookup(kafka, $"{options.Group}.router");
+        using var lookup = new PositionLookup(kafka, ShardSettings.PositionsGroupOf(options.Group));
         var counts = await lookup.PartitionCountsAsync().ConfigureAwait(false);
         foreach (var topic in keyed.Where(topic => counts.TryGetValue(topic, out var count) && count != shards))
         {

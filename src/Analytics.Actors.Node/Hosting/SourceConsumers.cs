@@ -31,7 +31,7 @@ internal sealed class SourceConsumers(
     private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource stopping = new();
     private readonly SchemaRegistry? schemas = options.SchemaRegistry.Count == 0 ? null : new SchemaRegistry(options.SchemaRegistry, options.MaxRecordBytes);
-    private Way? front, backlog, behind;
+    private Fetcher? front, backlog, behind;
 
     /// <summary>Ends, faulted, when a consumer has ended by itself.</summary>
     public Task Completion => ended.Task;
@@ -82,30 +82,30 @@ internal sealed class SourceConsumers(
     public async ValueTask DisposeAsync()
     {
         await stopping.CancelAsync().ConfigureAwait(false);
-        foreach (var way in new[] { front, backlog, behind }.OfType<Way>()) await way.Consumer.DisposeAsync().ConfigureAwait(false);
+        foreach (var fetcher in new[] { front, backlog, behind }.OfType<Fetcher>()) await fetcher.Consumer.DisposeAsync().ConfigureAwait(false);
         schemas?.Dispose();
     }
 
-    private Way New(string role)
+    private Fetcher New(string role)
     {
-        var way = new Way(options, group, versions, role, rights, log);
-        _ = way.Consumer.Completion.ContinueWith(failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
+        var fetcher = new Fetcher(options, group, versions, role, rights, log);
+        _ = fetcher.Consumer.Completion.ContinueWith(failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
-        return way;
+        return fetcher;
     }
 
-    private void Begin(ReadSource order, Way way)
+    private void Begin(ReadSource order, Fetcher fetcher)
     {
-        var reading = new Reading(order, way.Consumer, way == backlog);
+        var reading = new Reading(order, fetcher.Consumer, fetcher == backlog);
         readings[(order.Opening.Partition, order.Stream)] = reading;
         var feed = new PartitionFeed(
-            order.Opening, order.From, way.Reader, run =>
+            order.Opening, order.From, fetcher.Runs, run =>
             {
                 // What several nodes fetch, or one again for shards that are behind, counts once in the cluster.
                 if (order.Stream == ReadingPlace.Front && !reading.IsOver && counts(run.Partition)) observer.Fetched(run);
             },
             run => Take(reading, run), lost, schemas, (schema, next) => _ = AwaitAsync(reading, schema, next));
-        _ = way.Consumer.Assign(order.Opening.Partition, order.From, feed);
+        _ = fetcher.Consumer.Assign(order.Opening.Partition, order.From, feed);
     }
 
     private void Take(Reading reading, RoutedRun run)
@@ -167,11 +167,11 @@ internal sealed class SourceConsumers(
     }
 
     // Unless it has been ordered otherwise since.
-    private void GoOn(Reading reading, long next, Way way)
+    private void GoOn(Reading reading, long next, Fetcher fetcher)
     {
         var (partition, stream) = (reading.Order.Opening.Partition, reading.Order.Stream);
         if (readings.GetValueOrDefault((partition, stream)) != reading) return;
-        Begin(reading.Order with { From = next }, way);
+        Begin(reading.Order with { From = next }, fetcher);
         if (reading.IsPaused) Pause(new PauseSource(partition, stream, true));
     }
 
@@ -187,15 +187,16 @@ internal sealed class SourceConsumers(
         public bool IsOver { get; set; }
     }
 
-    private sealed class Way : IRecordSink
+    /// <summary>A consumer, and what takes apart all that it fetches.</summary>
+    private sealed class Fetcher : IRecordSink
     {
-        public Way(KafkaClientOptions options, string group, Func<long, ShardSettings> versions, string role, MissingRights rights, ClientLog? log)
+        public Fetcher(KafkaClientOptions options, string group, Func<long, ShardSettings> versions, string role, MissingRights rights, ClientLog? log)
         {
-            Reader = new RunBuilder(versions);
+            Runs = new RunBuilder(versions);
             Consumer = new DataConsumer(options, group, this, log, role, rights);
         }
 
-        public RunBuilder Reader { get; }
+        public RunBuilder Runs { get; }
         public DataConsumer Consumer { get; }
 
         // Each partition has a taker of its own.

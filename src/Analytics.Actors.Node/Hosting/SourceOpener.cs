@@ -50,7 +50,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private readonly ConcurrentDictionary<TopicPartition, SourceOpening> openings = [];
     private readonly SemaphoreSlim looking = new(1, 1);
 
-    // Partitions to be opened, or opened anew; each order is an object of its own.
+    // Partitions to be opened, or opened anew. An order is taken out by its reference: one that came meanwhile stays.
     private readonly ConcurrentDictionary<TopicPartition, object> unopened = [];
     private readonly ConcurrentDictionary<long, ShardSettings> known = [];
 

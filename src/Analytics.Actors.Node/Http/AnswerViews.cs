@@ -1,12 +1,10 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Http.Access;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http;

@@ -52,7 +52,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, NodeHost node,
     {
         if (IsForNode(request) || await NodeApi.AskAsync(node, core => core.Find(shard) is not null).ConfigureAwait(false))
             return await own().ConfigureAwait(false);
-        var owner = (await NodeApi.Answered(node, () => node.OwnerAsync(shard)).ConfigureAwait(false)).Name;
+        var owner = (await NodeApi.Answered(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false)).Name;
         if (owner == node.Options.NodeId || owner.Length == 0) return await own().ConfigureAwait(false);
         request.Body.Position = 0;
         var body = await JsonNode.ParseAsync(request.Body).ConfigureAwait(false);

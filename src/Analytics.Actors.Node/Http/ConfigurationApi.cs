@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;

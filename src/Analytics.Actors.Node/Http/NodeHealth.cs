@@ -295,9 +295,10 @@ internal static class NodeHealth
             slight.Add($"{(module is null ? "outputs" : $"results of module {module.Name}")} wait, everything else goes on: {why}");
         }
 
-        var stopped = node.Observer.StoppedPartitions.Where(partition => !isWithoutBrokers || partition.Value != SourceOpener.Unanswered);
+        var stopped = node.Observer.Metrics.StoppedPartitions.Where(partition => !isWithoutBrokers || partition.Value != SourceOpener.Unanswered)
+            .Select(partition => KeyValuePair.Create(partition.Key.ToString(), partition.Value));
         slight.AddRange(EqualCauses.OfPartitions(stopped, "is not read", "are not read"));
-        return node.Observer.StoppedPartitions.Count > 0 ? "partitions stopped" : isStarting ? "starting" : "running";
+        return node.Observer.Metrics.StoppedPartitions.Count > 0 ? "partitions stopped" : isStarting ? "starting" : "running";
     }
 
     // Of topics that are missing it has been said why.

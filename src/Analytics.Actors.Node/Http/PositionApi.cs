@@ -17,13 +17,13 @@ internal static class PositionApi
     public static void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster, NodeHost node, string root)
     {
         cluster.Get($"{root}/sources", async _ => await NodeApi.Answered(node, async () =>
-            PositionViews.Sources(node, await node.Progress.SourcesAsync(), await node.StoredPositionsAsync())),
-            async (picture, _) => PositionViews.WithStored(node, picture, await NodeApi.Answered(node, node.StoredPositionsAsync)));
+            PositionViews.Sources(node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync())),
+            async (picture, _) => PositionViews.WithStored(node, picture, await NodeApi.Answered(node, node.Stored.PositionsAsync)));
         cluster.Get($"{root}/positions", async request =>
         {
             var limit = JsonResponses.Limit(request, 1_000);
             return await NodeApi.Answered(node, async () => PositionViews.Positions(
-                node, await node.Progress.SourcesAsync(), await node.StoredPositionsAsync(), limit));
+                node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync(), limit));
         }, (picture, request) => PositionViews.Merged(picture, JsonResponses.Limit(request, 1_000)));
         routes.MapPost($"{root}/positions", async (HttpRequest request) => JsonResponses.Json(await SetAsync(node, request))).Needs(Right.Steer);
     }

@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Hosting;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -14,7 +12,7 @@ internal static class PositionViews
     public static JsonArray Sources(
         NodeHost node, IReadOnlyList<(TopicPartition Partition, long Next, long? End)> read, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
     {
-        var misplaced = node.Observer.Counters.MisplacedByPartition;
+        var misplaced = node.Observer.Metrics.MisplacedByPartition;
         return new JsonArray([.. WithStopped(node, read, rows).OrderBy(position => position.Partition).Select(position => (JsonNode)new JsonObject
         {
             ["topic"] = position.Partition.Topic,
@@ -28,7 +26,7 @@ internal static class PositionViews
             ["incarnation"] = rows.GetValueOrDefault(position.Partition)?.Incarnation ?? 0,
             ["gap"] = Gap(rows.GetValueOrDefault(position.Partition)),
             ["misplaced"] = node.ShardSettings?.IsKeyed(position.Partition.Topic) == true ? misplaced.GetValueOrDefault(position.Partition) : null,
-            ["stopped"] = node.Observer.StoppedPartitions.GetValueOrDefault(position.Partition.ToString()),
+            ["stopped"] = node.Observer.Metrics.StoppedPartitions.GetValueOrDefault(position.Partition),
         })]);
     }
 
@@ -41,7 +39,7 @@ internal static class PositionViews
         int limit)
     {
         var here = sources.ToDictionary(position => position.Partition, position => (position.Next, position.End));
-        var all = here.Keys.Concat(rows.Keys).Concat(node.Observer.StoppedLogs).Distinct().Order();
+        var all = here.Keys.Concat(rows.Keys).Concat(node.Observer.Metrics.StoppedPartitions.Keys).Distinct().Order();
         return new JsonArray([.. all.Take(limit).Select(partition => (JsonNode)Line(partition))]);
 
         JsonObject Line(TopicPartition partition)
@@ -49,7 +47,7 @@ internal static class PositionViews
             var row = rows.GetValueOrDefault(partition);
             var isHere = here.TryGetValue(partition, out var position);
             var next = isHere ? position.Next : row is { Next: >= 0 } ? row.Next : (long?)null;
-            var stopped = node.Observer.StoppedPartitions.GetValueOrDefault(partition.ToString());
+            var stopped = node.Observer.Metrics.StoppedPartitions.GetValueOrDefault(partition);
             return new JsonObject
             {
                 ["topic"] = partition.Topic,
@@ -119,7 +117,7 @@ internal static class PositionViews
     {
         var known = read.Select(position => position.Partition).ToHashSet();
         bool IsToldHere(TopicPartition partition) => node.ShardSettings is { } settings && node.Shards!.Runs(settings.TellerOf(partition));
-        return read.Concat(node.Observer.StoppedLogs
+        return read.Concat(node.Observer.Metrics.StoppedPartitions.Keys
             .Where(partition => !known.Contains(partition) && node.Pipeline.Topics.ContainsKey(partition.Topic) && IsToldHere(partition))
             .Select(partition => (partition, Math.Max(0, rows.GetValueOrDefault(partition)?.GapFrom ?? 0), (long?)null)));
     }

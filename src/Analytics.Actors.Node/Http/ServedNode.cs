@@ -1,5 +1,4 @@
 using Akka.Hosting;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Storage;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
@@ -7,7 +6,6 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Http.Access;
 using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http;
@@ -204,7 +202,7 @@ internal static class StationApi
             List<EntityState> rows = [];
             while (true)
             {
-                var page = await NodeApi.Answered(node, () => node.ReadWindowsAsync(shard, after, PageRows));
+                var page = await NodeApi.Answered(node, () => node.Stored.WindowsAsync(shard, after, PageRows));
                 rows.AddRange(page);
                 // The last station of a page may go on in the next one.
                 var last = page.Count == PageRows ? StationRows.StationOf(page[^1].Key) : null;
@@ -231,7 +229,7 @@ internal static class StationApi
         var paused = new HashSet<string>(StringComparer.Ordinal);
         foreach (var shard in shown.Where(line => !line.IsInMemory).GroupBy(line => line.Shard))
         {
-            var rows = await NodeApi.Answered(node, () => node.ReadStationRowsAsync(new ShardId(shard.Key), shard.Select(line => line.Id).ToList()));
+            var rows = await NodeApi.Answered(node, () => node.Stored.StationsAsync(new ShardId(shard.Key), shard.Select(line => line.Id).ToList()));
             paused.UnionWith(rows.Where(StationRows.IsPaused).Select(row => row.Key));
         }
 
@@ -243,7 +241,7 @@ internal static class StationApi
     {
         var shard = node.ShardOf(id);
         var surroundings = await node.Shards!.Ask(core => StationViews.Surroundings(core, id, shard));
-        return surroundings is null ? null : StationViews.Restore(node, surroundings, await node.ReadStationAsync(shard, id));
+        return surroundings is null ? null : StationViews.Restore(node, surroundings, await node.Stored.StationAsync(shard, id));
     }
 
     /// <summary>Which stations a request means.</summary>

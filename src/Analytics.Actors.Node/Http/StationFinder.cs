@@ -80,7 +80,7 @@ internal sealed class StationFinder(NodeHost node, NodePeers peers)
     // The node that took the shard over last; what it answers, null: it has no such station or did not answer; and its name where it should have.
     private async Task<(ShardOwner Owner, JsonObject? Answer, string Silent)> AskOwnerAsync(ShardId shard, string path, CancellationToken cancellation)
     {
-        var owner = await NodeApi.Answered(node, () => node.OwnerAsync(shard)).ConfigureAwait(false);
+        var owner = await NodeApi.Answered(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false);
         if (owner.Name.Length == 0 || owner.Name == node.Options.NodeId) return (owner, null, "");
         var answer = await peers.SendAsync(owner.Name, HttpMethod.Get, path, null, peers.Limit, cancellation).ConfigureAwait(false);
         return answer is { Status: StatusCodes.Status200OK }
@@ -91,7 +91,7 @@ internal sealed class StationFinder(NodeHost node, NodePeers peers)
     // The owner has no such station, or has lost the shard meanwhile, or does not answer: the store knows.
     private async Task<CapturedStation?> StoredAsync(string id, ShardId shard, ShardOwner owner)
     {
-        var rows = await NodeApi.Answered(node, () => node.ReadStationAsync(shard, id)).ConfigureAwait(false);
+        var rows = await NodeApi.Answered(node, () => node.Stored.StationAsync(shard, id)).ConfigureAwait(false);
         return StationViews.Restore(node, CapturedStation.Unknown(id, shard, owner.Epoch), rows);
     }
 }

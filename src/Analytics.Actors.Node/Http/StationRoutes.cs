@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Access;
@@ -96,7 +95,7 @@ internal sealed class StationRoutes(ClusterRoutes cluster, NodeHost node, Statio
         for (var number = 0; silent.Count > 0 && number < node.Options.Shards; number++)
         {
             var shard = new ShardId(number);
-            var owner = await NodeApi.Answered(node, () => node.OwnerAsync(shard));
+            var owner = await NodeApi.Answered(node, () => node.Stored.OwnerAsync(shard));
             if (!silent.TryGetValue(owner.Name, out var age)) continue;
             lines.AddRange(
                 (await StationApi.StoredLinesAsync(node, shard, request, limit)).Select(line => ClusterMerge.Stale(StationViews.Line(line), owner.Name, age)));

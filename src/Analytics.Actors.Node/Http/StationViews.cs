@@ -11,9 +11,7 @@ using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
-using Microsoft.AspNetCore.Http;
 
 namespace Analytics.Actors.Node.Http;
 

@@ -47,8 +47,8 @@ internal static class WorkViews
 
     public static JsonArray Modules(NodeHost node, Dictionary<string, int> openBatches)
     {
-        var counters = node.Observer.Counters;
-        var (ended, batches, uploads) = (counters.Calls, counters.BatchesByModule, counters.UploadsByTopic);
+        var counts = node.Observer.Metrics;
+        var (ended, seconds, batches, uploads) = (counts.Calls, counts.CallSecondsByModule, counts.BatchesByModule, counts.UploadsByTopic);
         var load = node.Pool?.Load;
         var failing = node.Observer.Troubles.Lately()[StationTrouble.Call].ToLookup(call => call.Of, StringComparer.Ordinal);
         var stuck = (node.Pool?.Stuck ?? []).CountBy(call => call.Module).ToDictionary(StringComparer.Ordinal);
@@ -72,7 +72,7 @@ internal static class WorkViews
                 // By version the nodes that have it: they should all have the same.
                 ["versions"] = Version(module, code, workers) is { } version ? new JsonObject { [version] = 1 } : new JsonObject(),
                 ["processes"] = workers?.Processes.Count,
-                ["call_seconds"] = Math.Round(counters.CallTime(module.Name).TotalSeconds, 6),
+                ["call_seconds"] = Math.Round(seconds.GetValueOrDefault(module.Name), 6),
                 ["calls"] = calls,
                 ["calls_running"] = running,
                 ["calls_waiting"] = waiting,
@@ -107,26 +107,26 @@ internal static class WorkViews
 
     public static JsonObject Counters(NodeHost node, Dictionary<string, long> applied)
     {
-        var counters = node.Observer.Counters;
+        var counts = node.Observer.Metrics;
         return new JsonObject
         {
             ["since"] = node.StartedAt.ToString("O"),
-            ["records_fetched"] = ByName(counters.FetchedByTopic),
+            ["records_fetched"] = ByName(counts.FetchedByTopic),
             ["parts_applied"] = ByName(applied),
-            ["uploads"] = ByName(counters.UploadsByTopic),
-            ["dead_letters"] = ByName(counters.DeadLettersByReason),
-            ["answers"] = counters.Answers,
-            ["batches_opened"] = counters.BatchesOpened,
-            ["batches_completed"] = counters.BatchesCompleted,
-            ["batches_timed_out"] = counters.BatchesTimedOut,
-            ["revisions"] = counters.Revisions,
-            ["late_answers"] = counters.LateAnswers,
-            ["late_orders"] = counters.LateOrders,
-            ["missing_records"] = counters.Missing,
-            ["checkpoints"] = counters.Checkpoints,
-            ["checkpoint_bytes"] = counters.CheckpointBytes,
-            ["checkpoint_seconds"] = counters.CheckpointTime.TotalSeconds,
-            ["outputs_sent"] = counters.OutputsSent,
+            ["uploads"] = ByName(counts.UploadsByTopic),
+            ["dead_letters"] = ByName(counts.DeadLettersByReason),
+            ["answers"] = counts.Answers,
+            ["batches_opened"] = counts.BatchesOpened,
+            ["batches_completed"] = counts.BatchesCompleted,
+            ["batches_timed_out"] = counts.BatchesTimedOut,
+            ["revisions"] = counts.Revisions,
+            ["late_answers"] = counts.LateAnswers,
+            ["late_orders"] = counts.LateOrders,
+            ["missing_records"] = counts.Missing,
+            ["checkpoints"] = counts.Checkpoints,
+            ["checkpoint_bytes"] = counts.CheckpointBytes,
+            ["checkpoint_seconds"] = counts.CheckpointSeconds,
+            ["outputs_sent"] = counts.OutputsSent,
         };
     }
 

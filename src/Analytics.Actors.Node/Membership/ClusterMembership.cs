@@ -6,7 +6,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Node.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Membership;
@@ -31,14 +30,19 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // A shard that is nowhere stays there no longer than that.
     private static readonly TimeSpan StartAgainAfter = TimeSpan.FromSeconds(1);
 
+    // Beyond the time that a shard may take to be handed over. Akka may lose the one actor that places shards, and then every node looks healthy.
+    private static readonly TimeSpan PlacedWithin = TimeSpan.FromSeconds(10);
+
+    private static readonly IReadOnlySet<string> NoShards = new HashSet<string>();
+
     // For a question to the coordinator.
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(2);
 
     // A node that works but whose row grows old has lost the store: others can go on with its shards, and it cannot.
     private static readonly TimeSpan StoreLostAfter = TimeSpan.FromSeconds(10);
 
-    // A node that no broker answers, while the others have some, is as useless. When the brokers are away for all, nobody leaves: not
-    // while they are, and not when the first one hears of them again, as the others do within the last of these times.
+    // A node that no broker answers leaves its shards to others, if brokers have answered those for a while. Where the brokers are away for all, nobody
+    // leaves: not meanwhile, and not when they are back and some nodes hear of them before others do.
     internal static readonly TimeSpan BrokersMissedAfter = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan BrokersLostAfter = TimeSpan.FromSeconds(10), OthersHaveThemFor = TimeSpan.FromSeconds(5);
 
@@ -260,24 +264,36 @@ internal sealed class ClusterMembership : IAsyncDisposable
         await Task.WhenAny(owner.Task, system.Terminated).ConfigureAwait(false);
         if (!system.Terminated.IsCompleted) await system.RunShardsAsync(await owner.Task.ConfigureAwait(false)).ConfigureAwait(false);
         long? askedAt = null;
+        (IReadOnlySet<string> Running, long At) changed = (NoShards, Stopwatch.GetTimestamp());
         while (!system.Terminated.IsCompleted)
         {
             if (!(askedAt is { } asked && Stopwatch.GetElapsedTime(asked) < StartAgainAfter) && system.StartShards()) askedAt = Stopwatch.GetTimestamp();
-            if (!joined.Task.IsCompleted) await LookForAllAsync(system).ConfigureAwait(false);
-            else system.Rest();
+            var places = system.PlacesShards;
+            var isUp = system.Cluster.SelfMember.Status == MemberStatus.Up;
+            var running = isUp && (places || !joined.Task.IsCompleted) ? await RunningAsync(system).ConfigureAwait(false) : NoShards;
+            var runsAll = running.Count == settings.Shards || !settings.Roles.Contains(ClusterSystem.ShardRole);
+            if (runsAll && isUp) joined.TrySetResult();
+            if (runsAll || !places || !running.SetEquals(changed.Running)) changed = (running, Stopwatch.GetTimestamp());
+            else if (Stopwatch.GetElapsedTime(changed.At) > settings.HandOffLimit + PlacedWithin && !RowsHaveAll())
+                throw new InvalidOperationException($"{settings.Shards - running.Count} shards are run by nobody: this node is to place them, and does not");
+            if (joined.Task.IsCompleted) system.Rest();
             await Task.WhenAny(system.Terminated, Task.Delay(joined.Task.IsCompleted ? StartAgainAfter : Glance)).ConfigureAwait(false);
         }
     }
 
-    private async Task LookForAllAsync(ClusterSystem system)
+    // Who is too busy to answer runs its shards all the same, and its row says so.
+    private bool RowsHaveAll() => registrar.Rows.Where(row => row.IsAlive).Sum(row => row.Entry.Shards) >= settings.Shards;
+
+    private static async Task<IReadOnlySet<string>> RunningAsync(ClusterSystem system)
     {
         try
         {
-            if (system.Cluster.SelfMember.Status == MemberStatus.Up && await system.RunsAllAsync(AnswerLimit).ConfigureAwait(false)) joined.TrySetResult();
+            return await system.RunningAsync(AnswerLimit).ConfigureAwait(false);
         }
         catch (Exception late) when (late is AskTimeoutException or TaskCanceledException)
         {
             // The cluster has no coordinator for the moment.
+            return NoShards;
         }
     }
 
@@ -375,7 +391,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     private void DownWhoLostTheStore(Cluster cluster, IReadOnlyList<NodeRow> rows)
     {
         if (registrar.SteadyFor < StoreLostAfter) return;
-        foreach (var row in rows.Where(row => row.AgeMs > StoreLostAfter.TotalMilliseconds && row.Entry.Member.Cluster == registrar.Member.Cluster))
+        // Whose member it is says the cluster: a node may have lost the store before it could tell.
+        foreach (var row in rows.Where(row => row.AgeMs > StoreLostAfter.TotalMilliseconds))
         {
             var lost = cluster.State.Members.FirstOrDefault(member => member.Status == MemberStatus.Up
                 && ClusterSystem.NameOf(member.UniqueAddress) == row.Entry.Member.Address);

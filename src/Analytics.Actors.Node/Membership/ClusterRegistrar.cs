@@ -56,7 +56,6 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     private volatile NodeState state = NodeState.Starting;
     private volatile IReadOnlyList<NodeRow> rows = [];
     private long? rowsAt;
-    private long heartbeats;
     private bool isDisposed;
 
     // Since when every heartbeat came in time: a node that was cut off itself does not call others vanished.
@@ -82,11 +81,6 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
 
     /// <summary>For how long every heartbeat has come in time, the one that is under way as well.</summary>
     public TimeSpan SteadyFor => steadySince is { } since && Age?.TotalMilliseconds <= NodeRow.VanishedAfterMs ? time.GetElapsedTime(since) : TimeSpan.Zero;
-
-    public NodeState State => state;
-
-    /// <summary>Heartbeats that have ended, whether the store took them or not.</summary>
-    public long Heartbeats => Interlocked.Read(ref heartbeats);
 
     /// <summary>All rows as the store last gave them, each with its age by now; empty before the first answer.</summary>
     public IReadOnlyList<NodeRow> Rows
@@ -281,7 +275,6 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         }
         finally
         {
-            Interlocked.Increment(ref heartbeats);
             beating.Release();
             Interlocked.Exchange(ref beaten, NewWake()).TrySetResult();
         }

@@ -6,7 +6,6 @@ using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
 using Akka.Cluster.Sharding;
 using Akka.Discovery;
-using Akka.Event;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
 using Analytics.Actors.Core;
@@ -144,16 +143,24 @@ internal sealed class ClusterSystem : IAsyncDisposable
         return true;
     }
 
+    /// <summary>
+    /// Some shards are for others, and as the oldest member this node places them. All members are in reach, but for those that are to be removed.
+    /// </summary>
+    public bool PlacesShards => shards is { } own && own.Owned.Count < settings.Shards && CoordinatedShutdown.Get(system).ShutdownReason is null
+        && Cluster.SelfMember is { Status: MemberStatus.Up } self && Cluster.State.Unreachable.All(member => member.Status == MemberStatus.Down)
+        && Cluster.State.Members.All(member => member.Status == MemberStatus.Down || !member.HasRole(ShardRole) || member.Equals(self)
+            || self.IsOlderThan(member));
+
     /// <summary>All shards run; where this node is the only member, nothing happens until another comes, or it leaves.</summary>
     public void Rest() => ((ClusterTimer)system.Scheduler).IsAlone = Cluster.State.Members.Count == 1 && Cluster.SelfMember.Status == MemberStatus.Up;
 
     /// <summary>Tells a shard something, wherever it runs; lost where that is not known yet.</summary>
     public void Tell(ShardMessage message) => shards?.Region.Tell(message, ActorRefs.NoSender);
 
-    /// <summary>Every shard of the cluster is run somewhere, as far as this node has to do with it.</summary>
-    public async Task<bool> RunsAllAsync(TimeSpan limit) => !settings.Roles.Contains(ShardRole)
-        || (await PlacedAsync(limit).ConfigureAwait(false)).Values.SelectMany(region => region.Stats).Where(shard => shard.Value > 0).Select(shard => shard.Key)
-        .Distinct().Count() == settings.Shards;
+    /// <summary>The shards that are run somewhere, as the cluster's coordinator says.</summary>
+    public async Task<IReadOnlySet<string>> RunningAsync(TimeSpan limit) =>
+        (await PlacedAsync(limit).ConfigureAwait(false)).Values.SelectMany(region => region.Stats).Where(shard => shard.Value > 0).Select(shard => shard.Key)
+        .ToHashSet();
 
     /// <summary>What the cluster's coordinator says: this node runs the shard. False where it does not answer in time.</summary>
     public async Task<bool> RunsAsync(ShardId shard, TimeSpan limit) =>

@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Threading.Channels;
 using Akka.Actor;
-using Akka.Remote;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 

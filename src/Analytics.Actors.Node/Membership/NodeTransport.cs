@@ -7,6 +7,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport;
+using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Node.Membership;
 
@@ -182,6 +183,18 @@ internal sealed class TransportSetup(
 {
     /// <summary>All addresses of the machine, of IPv4 and IPv6.</summary>
     public const string Everywhere = "*";
+
+    /// <summary>As the node's options say; where they do not, others find it by the network that leads to the database and the brokers.</summary>
+    public static TransportSetup Of(NodeOptions options, Func<string, CancellationToken, Task<bool>> knowsAsync)
+    {
+        // A SQLite file is on one machine, and so is its cluster.
+        var isAlone = options.Store.Url is null;
+        var host = options.Cluster.Host ?? (isAlone ? "127.0.0.1" : Everywhere);
+        var publicHost = options.Cluster.Host
+            ?? (isAlone ? host : NodeRoles.HostOf(options.Advertise) ?? OwnAddress.Toward([.. options.Store.Hosts, .. options.Kafka.Hosts]));
+        var certificate = options.Cluster is { Certificate: { } file, Key: { } key } ? NodeCertificate.Load(file, key) : NodeCertificate.Make(options.NodeId);
+        return new TransportSetup(host, publicHost, options.Cluster.Port, certificate, options.MaxRecordBytes, knowsAsync);
+    }
 
     public string Host => host;
 

@@ -4,132 +4,102 @@ using System.Text;
 
 namespace Analytics.Actors.Node.Metrics;
 
+/// <summary>One series of an instrument: how often it happened, and the sum of what was measured.</summary>
+/// <param name="Labels">Their values, in the order in which they are given.</param>
+/// <param name="Count">Of a counter the same as the sum.</param>
+internal readonly record struct MetricSum(string[] Labels, long Count, double Sum);
+
 /// <summary>One instrument with its series, one per set of labels. What a measurement means depends on the instrument.</summary>
-internal abstract class MetricFamily(Instrument instrument, string type)
+internal sealed class MetricFamily
 {
-    public string Name => instrument.Name;
-    public string Type => type;
-    public string Help => instrument.Description ?? "";
-
-    /// <summary>Observed series are told anew at each rendering; what is not told again is no more.</summary>
-    public abstract void ForgetObserved();
-
-    public abstract void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels);
-
-    public abstract void Write(StringBuilder text);
-
-    public static MetricFamily Of(Instrument instrument) => instrument switch
-    {
-        Counter<long> or Counter<double> => new SumFamily(instrument),
-        Histogram<long> histogram => new HistogramFamily(instrument, [.. Buckets(histogram.Advice).Select(bound => (double)bound)]),
-        Histogram<double> histogram => new HistogramFamily(instrument, [.. Buckets(histogram.Advice)]),
-        Gauge<long> or Gauge<double> => new LastFamily(instrument, "gauge"),
-        ObservableGauge<long> or ObservableGauge<double> => new LastFamily(instrument, "gauge"),
-        ObservableCounter<long> or ObservableCounter<double> => new LastFamily(instrument, "counter"),
-        _ => throw new NotSupportedException($"{instrument.Name}: instruments of the type {instrument.GetType()} are not rendered."),
-    };
-
-    private static IReadOnlyList<T> Buckets<T>(InstrumentAdvice<T>? advice) where T : struct =>
-        advice?.HistogramBucketBoundaries ?? throw new ArgumentException("A histogram must name its buckets.");
-}
-
-/// <summary>A family whose series are of one kind.</summary>
-internal abstract class MetricFamily<TSeries> : MetricFamily where TSeries : class
-{
-    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], TSeries> series = new(LabelComparer.Instance);
-    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], TSeries>.AlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>> byLabels;
+    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], Series> series = new(LabelComparer.Instance);
+    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], Series>.AlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>> byLabels;
     private readonly Instrument instrument;
+    private readonly string type;
+    private readonly double[]? bounds;
 
-    protected MetricFamily(Instrument instrument, string type) : base(instrument, type)
+    public MetricFamily(Instrument instrument)
     {
         this.instrument = instrument;
         byLabels = series.GetAlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>>();
+        (type, bounds) = instrument switch
+        {
+            Counter<long> or Counter<double> or ObservableCounter<long> or ObservableCounter<double> => ("counter", null),
+            Gauge<long> or Gauge<double> or ObservableGauge<long> or ObservableGauge<double> => ("gauge", null),
+            Histogram<long> histogram => ("histogram", [.. Buckets(histogram.Advice).Select(bound => (double)bound)]),
+            Histogram<double> histogram => ("histogram", (double[]?)[.. Buckets(histogram.Advice)]),
+            _ => throw new NotSupportedException($"{instrument.Name}: instruments of the type {instrument.GetType()} are not rendered."),
+        };
     }
 
-    public override void ForgetObserved()
+    public bool IsOf(Instrument other) => ReferenceEquals(instrument, other);
+
+    /// <summary>Observed series are told anew at each rendering; what is not told again is no more.</summary>
+    public void ForgetObserved()
     {
         if (instrument.IsObservable) series.Clear();
     }
 
-    public override void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
+    public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
         if (!byLabels.TryGetValue(labels, out var one))
         {
-            byLabels.TryAdd(labels, NewSeries());
+            byLabels.TryAdd(labels, new Series(bounds?.Length ?? 0));
             if (!byLabels.TryGetValue(labels, out one)) return;
         }
-        lock (one) Record(one, value);
+
+        lock (one)
+        {
+            one.Value = type == "gauge" ? value : one.Value + value;
+            if (bounds is null) return;
+            // A bound belongs to its bucket.
+            var bucket = Array.BinarySearch(bounds, value);
+            one.Counts[bucket >= 0 ? bucket : ~bucket]++;
+        }
     }
 
-    public override void Write(StringBuilder text)
+    public IReadOnlyList<MetricSum> Sums()
     {
+        return [.. series.ToArray().Select(entry => SumOf(entry.Key, entry.Value))];
+
+        MetricSum SumOf(KeyValuePair<string, object?>[] labels, Series one)
+        {
+            lock (one) return new([.. labels.Select(label => $"{label.Value}")], bounds is null ? (long)one.Value : one.Counts.Sum(), one.Value);
+        }
+    }
+
+    public void Write(StringBuilder text)
+    {
+        var name = instrument.Name;
+        text.Append("# HELP ").Append(name).Append(' ').Append(PrometheusText.Escape(instrument.Description ?? "", quotes: false)).Append('\n');
+        text.Append("# TYPE ").Append(name).Append(' ').Append(type).Append('\n');
         // By labels, so that two renderings of the same numbers are the same text.
         foreach (var (labels, one) in series.ToArray().OrderBy(entry => string.Join('\u001f', entry.Key.Select(label => label.Value)), StringComparer.Ordinal))
-            lock (one) Write(text, labels, one);
-    }
-
-    protected abstract TSeries NewSeries();
-
-    protected abstract void Record(TSeries one, double value);
-
-    protected abstract void Write(StringBuilder text, KeyValuePair<string, object?>[] labels, TSeries one);
-}
-
-internal sealed class Number
-{
-    public double Value;
-}
-
-/// <summary>Measurements add up.</summary>
-internal sealed class SumFamily(Instrument instrument) : MetricFamily<Number>(instrument, "counter")
-{
-    protected override Number NewSeries() => new();
-
-    protected override void Record(Number one, double value) => one.Value += value;
-
-    protected override void Write(StringBuilder text, KeyValuePair<string, object?>[] labels, Number one) =>
-        PrometheusText.WriteSample(text, Name, "", labels, null, one.Value);
-}
-
-/// <summary>The last measurement counts.</summary>
-internal sealed class LastFamily(Instrument instrument, string type) : MetricFamily<Number>(instrument, type)
-{
-    protected override Number NewSeries() => new();
-
-    protected override void Record(Number one, double value) => one.Value = value;
-
-    protected override void Write(StringBuilder text, KeyValuePair<string, object?>[] labels, Number one) =>
-        PrometheusText.WriteSample(text, Name, "", labels, null, one.Value);
-}
-
-internal sealed class Distribution(int bounds)
-{
-    /// <summary>Measurements per bucket, not yet added up; the last one is for those above every bound.</summary>
-    public readonly long[] Counts = new long[bounds + 1];
-    public double Sum;
-}
-
-/// <summary>Measurements are counted in buckets, each up to and including its bound.</summary>
-internal sealed class HistogramFamily(Instrument instrument, double[] bounds) : MetricFamily<Distribution>(instrument, "histogram")
-{
-    protected override Distribution NewSeries() => new(bounds.Length);
-
-    protected override void Record(Distribution one, double value)
-    {
-        var bucket = Array.BinarySearch(bounds, value);
-        one.Counts[bucket >= 0 ? bucket : ~bucket]++;
-        one.Sum += value;
-    }
-
-    protected override void Write(StringBuilder text, KeyValuePair<string, object?>[] labels, Distribution one)
-    {
-        long cumulative = 0;
-        for (var i = 0; i < one.Counts.Length; i++)
         {
-            cumulative += one.Counts[i];
-            PrometheusText.WriteSample(text, Name, "_bucket", labels, i < bounds.Length ? PrometheusText.Number(bounds[i]) : "+Inf", cumulative);
+            lock (one)
+            {
+                long cumulative = 0;
+                for (var i = 0; i <= bounds?.Length; i++)
+                {
+                    cumulative += one.Counts[i];
+                    PrometheusText.WriteSample(text, name, "_bucket", labels, i < bounds.Length ? PrometheusText.Number(bounds[i]) : "+Inf", cumulative);
+                }
+
+                PrometheusText.WriteSample(text, name, bounds is null ? "" : "_sum", labels, null, one.Value);
+                if (bounds is not null) PrometheusText.WriteSample(text, name, "_count", labels, null, cumulative);
+            }
         }
-        PrometheusText.WriteSample(text, Name, "_sum", labels, null, one.Sum);
-        PrometheusText.WriteSample(text, Name, "_count", labels, null, cumulative);
+    }
+
+    private static IReadOnlyList<T> Buckets<T>(InstrumentAdvice<T>? advice) where T : struct =>
+        advice?.HistogramBucketBoundaries ?? throw new ArgumentException("A histogram must name its buckets.");
+
+    private sealed class Series(int bounds)
+    {
+        /// <summary>Measurements per bucket, not yet added up; the last one is for those above every bound.</summary>
+        public readonly long[] Counts = new long[bounds + 1];
+
+        /// <summary>Of a gauge the last measurement, else the sum of all.</summary>
+        public double Value;
     }
 }

@@ -2,10 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Node.Metrics;
 
@@ -13,7 +10,7 @@ namespace Analytics.Actors.Node.Metrics;
 internal enum CheckpointFailure { Fenced, Unavailable, OutcomeUnknown }
 
 /// <summary>
-/// What a node counts. The host calls these methods where things happen, also on hot paths: they allocate nothing once a
+/// What a node counts, once for all who show it. The host calls these methods where things happen, also on hot paths: they allocate nothing once a
 /// series exists. Labels are topics, modules, partitions, shards and fixed words, never a station. What belongs to a
 /// shard or a partition leaves the text when <see cref="ShardLost"/> or <see cref="PartitionLost"/> says that it is
 /// another node's now.
@@ -32,8 +29,8 @@ internal sealed class NodeMetrics : IDisposable
     public const string MeterName = "Analytics.Actors";
 
     private readonly Meter meter = new(MeterName);
-    private readonly Counter<long> processed, errors, batchSuccess, batchTimeout, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers, fetched,
-        records, results, deadLetters, gaps, gapRecords, missingRecords, misrouted, lateItems, noticed, withoutValue, dependencyInputs, checkpointFailures;
+    private readonly Counter<long> processed, errors, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers, fetched,
+        records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, noticed, withoutValue, dependencyInputs, checkpointFailures;
     private readonly Histogram<double> shardMoveSeconds, processingSeconds, availabilityRatio, callSeconds, produceSeconds, checkpointSeconds;
     private readonly Histogram<long> batchStations, checkpointBytes, checkpointShards;
     private readonly Gauge<long> missingTopics, failedTopics, owedCalls;
@@ -43,7 +40,10 @@ internal sealed class NodeMetrics : IDisposable
     private readonly ConcurrentDictionary<ShardId, long> stations = [];
     private readonly ConcurrentDictionary<(ShardId Shard, string Topic), long> windowBytes = [];
     private readonly ConcurrentDictionary<TopicPartition, long> lags = [];
-    private readonly ConcurrentDictionary<TopicPartition, bool> stoppedPartitions = [];
+    private readonly ConcurrentDictionary<TopicPartition, string> stoppedPartitions = [];
+    private readonly ConcurrentDictionary<TopicPartition, long> misplaced = [];
+    private readonly ConcurrentDictionary<(string Module, bool TimedOut), long> batches = [];
+    private readonly ConcurrentDictionary<string, long> uploads = [];
 
     public NodeMetrics()
     {
@@ -61,7 +61,7 @@ internal sealed class NodeMetrics : IDisposable
             "Time from a station input to its answer, all modules together: waiting, every attempt and the pauses between them.");
 
         batchSuccess = meter.CreateCounter<long>("batch_success_total", null, "Batches that completed and were uploaded.");
-        batchTimeout = meter.CreateCounter<long>("batch_timeout_total", null, "Batches that ended by their deadline, uploaded or not.");
+        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null, "Batches that ended by their deadline, uploaded or not.");
         batchEmpty = meter.CreateCounter<long>("batch_empty_total", null, "Batches that ended without any result and so were not uploaded.");
         batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null, "Uploads of late answers, beyond the first one of their batch.");
         batchForgotten = meter.CreateCounter<long>("batch_forgotten_total", null, "Ended batches no longer kept for late answers, because too many were.");
@@ -79,7 +79,7 @@ internal sealed class NodeMetrics : IDisposable
         results = meter.CreateCounter<long>("data_analysis_results_total", null, "Results of a module.");
         callSeconds = Seconds("data_analysis_call_seconds", "Time of a module's calls, each attempt one, by outcome: result, nothing, error, timeout.");
         produceSeconds = Seconds("data_analysis_produce_seconds", "Time from sending a Kafka message of a topic to its acknowledgement.");
-        meter.CreateObservableGauge("data_analysis_window_cache_bytes", WindowBytesByTopic, null,
+        meter.CreateObservableGauge("data_analysis_window_cache_bytes", () => SumByTopic(windowBytes, entry => entry.Topic), null,
             "Size of the windows of a topic in memory, all stations together.");
         dependencyInputs = meter.CreateCounter<long>("data_analysis_dependency_inputs_total", null,
             "Inputs of a module by whether the output of a module that it depends on was there.");
@@ -98,7 +98,7 @@ internal sealed class NodeMetrics : IDisposable
         gapRecords = meter.CreateCounter<long>("data_analysis_gap_records_total", null, "Offsets in those ranges.");
         missingRecords = meter.CreateCounter<long>("data_analysis_missing_records_total", null,
             "Records that one shard sent to another and that one never saw: must stay at zero.");
-        misrouted = meter.CreateCounter<long>("data_analysis_misrouted_total", null,
+        meter.CreateObservableCounter("data_analysis_misrouted_total", () => SumByTopic(misplaced, entry => entry.Topic), null,
             "Records of a topic keyed by station that were not in their stations' partition, or had another key.");
         meter.CreateObservableGauge("data_analysis_lag_records", LagByPartition, null,
             "Records of a partition that the slowest shard has still to process, of partitions that this node reads.");
@@ -120,11 +120,50 @@ internal sealed class NodeMetrics : IDisposable
             "User and system CPU time of the process in seconds.");
 
         // A counter without labels is there from the beginning: a rate needs the zero before the first event.
-        foreach (var counter in new[] { processed, batchSuccess, batchTimeout, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers }) counter.Add(0);
+        foreach (var counter in new[] { processed, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers }) counter.Add(0);
     }
 
     /// <summary>The text of /metrics.</summary>
     public PrometheusText Text { get; }
+
+    // What views show, since the start of the process; a reader may see them a moment apart. Each dictionary is a copy of its moment: who asks it for
+    // many things takes it once.
+
+    /// <summary>Records read from source topics, by topic.</summary>
+    public IReadOnlyDictionary<string, long> FetchedByTopic => CountBy(fetched, labels => labels[0]);
+
+    /// <summary>Calls that ended, each attempt one, by module and outcome (result, nothing, error, timeout).</summary>
+    public IReadOnlyDictionary<(string Module, string Outcome), long> Calls => CountBy(callSeconds, labels => (labels[0], labels[1]));
+
+    /// <summary>How long the calls of each module ran, all together.</summary>
+    public IReadOnlyDictionary<string, double> CallSecondsByModule =>
+        Text.Sums(callSeconds).GroupBy(series => series.Labels[0]).ToDictionary(module => module.Key, module => module.Sum(series => series.Sum));
+
+    public IReadOnlyDictionary<string, long> UploadsByTopic => uploads.ToArray().ToDictionary();
+
+    public IReadOnlyDictionary<string, long> DeadLettersByReason => CountBy(deadLetters, labels => labels[1]);
+
+    /// <summary>Batches that ended, complete or by their deadline.</summary>
+    public IReadOnlyDictionary<(string Module, bool TimedOut), long> BatchesByModule => batches.ToArray().ToDictionary();
+
+    /// <summary>Records of sources keyed by station that lay in another partition than their stations', or had another key.</summary>
+    public IReadOnlyDictionary<TopicPartition, long> MisplacedByPartition => misplaced.ToArray().ToDictionary();
+
+    /// <summary>Partitions that are not read until an operator decides, with the reason.</summary>
+    public IReadOnlyDictionary<TopicPartition, string> StoppedPartitions => stoppedPartitions;
+
+    public long Answers { get; set; }
+    public long BatchesOpened { get; set; }
+    public long BatchesCompleted => batches.Sum(ended => ended.Key.TimedOut ? 0 : ended.Value);
+    public long BatchesTimedOut => batches.Sum(ended => ended.Key.TimedOut ? ended.Value : 0);
+    public long Missing => Count(missingRecords);
+    public long Revisions => Count(batchRevisions);
+    public long LateAnswers => Count(batchLateAnswers);
+    public long LateOrders => Count(lateItems);
+    public long Checkpoints => Count(checkpointSeconds);
+    public long CheckpointBytes => (long)Text.Sums(checkpointBytes).Sum(series => series.Sum);
+    public double CheckpointSeconds => Text.Sums(checkpointSeconds).Sum(series => series.Sum);
+    public long OutputsSent => Count(produceSeconds);
 
     public void RecordsFetched(string topic, int count) => fetched.Add(count, Topic(topic));
 
@@ -158,15 +197,15 @@ internal sealed class NodeMetrics : IDisposable
     }
 
     /// <summary>The partition is not read until an operator decides.</summary>
-    public void PartitionStopped(TopicPartition partition) => stoppedPartitions[partition] = true;
-
-    public IReadOnlyCollection<TopicPartition> StoppedPartitions => stoppedPartitions.Keys.ToList();
+    public void PartitionStopped(TopicPartition partition, string reason) => stoppedPartitions[partition] = reason;
 
     public void PartitionStarted(TopicPartition partition) => stoppedPartitions.TryRemove(partition, out _);
 
     public void RecordsMissing(string topic, long count) => missingRecords.Add(count, Topic(topic));
 
-    public void RecordMisrouted(string topic) => misrouted.Add(1, Topic(topic));
+    public void RecordMisplaced(TopicPartition partition) => misplaced.AddOrUpdate(partition, 1, static (_, count) => count + 1);
+
+    public void Uploaded(string topic) => uploads.AddOrUpdate(topic, 1, static (_, count) => count + 1);
 
     /// <summary>An input was put together for a call.</summary>
     public void InputAssembled(string module, DataQuality quality)
@@ -197,18 +236,15 @@ internal sealed class NodeMetrics : IDisposable
         else if (outcome == CallOutcomeKind.Timeout) Error("call_timeout");
     }
 
-    /// <summary>A batch was uploaded because it was complete.</summary>
-    public void BatchCompleted(int stationCount)
+    /// <param name="results">Stations with one; a batch with none is not uploaded.</param>
+    public void BatchEnded(string module, bool timedOut, int results)
     {
+        batches.AddOrUpdate((module, timedOut), 1, static (_, count) => count + 1);
+        if (results == 0) batchEmpty.Add(1);
+        if (results == 0 || timedOut) return;
         batchSuccess.Add(1);
-        batchStations.Record(stationCount);
+        batchStations.Record(results);
     }
-
-    /// <summary>A batch ended by its deadline, uploaded or not.</summary>
-    public void BatchTimedOut() => batchTimeout.Add(1);
-
-    /// <summary>A batch ended without any result.</summary>
-    public void BatchEmpty() => batchEmpty.Add(1);
 
     /// <summary>Late answers of a batch went out as its next revision.</summary>
     public void BatchRevised() => batchRevisions.Add(1);
@@ -288,8 +324,13 @@ internal sealed class NodeMetrics : IDisposable
     private Histogram<long> Numbers(string name, string help, long[] buckets) =>
         meter.CreateHistogram(name, null, help, null, new InstrumentAdvice<long> { HistogramBucketBoundaries = buckets });
 
-    private IEnumerable<Measurement<long>> WindowBytesByTopic() =>
-        windowBytes.GroupBy(entry => entry.Key.Topic).Select(topic => new Measurement<long>(topic.Sum(entry => entry.Value), Topic(topic.Key)));
+    private long Count(Instrument instrument) => Text.Sums(instrument).Sum(series => series.Count);
+
+    private Dictionary<TKey, long> CountBy<TKey>(Instrument instrument, Func<string[], TKey> keyOf) where TKey : notnull =>
+        Text.Sums(instrument).GroupBy(series => keyOf(series.Labels)).ToDictionary(group => group.Key, group => group.Sum(series => series.Count));
+
+    private static IEnumerable<Measurement<long>> SumByTopic<TKey>(ConcurrentDictionary<TKey, long> counts, Func<TKey, string> topicOf) where TKey : notnull =>
+        counts.GroupBy(entry => topicOf(entry.Key)).Select(topic => new Measurement<long>(topic.Sum(entry => entry.Value), Topic(topic.Key)));
 
     private IEnumerable<Measurement<long>> LagByPartition() =>
         lags.Select(entry => new Measurement<long>(entry.Value, Topic(entry.Key.Topic), new("partition", entry.Key.Partition)));

@@ -27,7 +27,7 @@ internal sealed partial class PrometheusText : IDisposable
         {
             if (!ReferenceEquals(instrument.Meter, meter)) return;
             if (!Name().IsMatch(instrument.Name)) throw new ArgumentException($"'{instrument.Name}' is not a name that Prometheus takes.");
-            var family = MetricFamily.Of(instrument);
+            var family = new MetricFamily(instrument);
             lock (rendering) families.Add(family);
             source.EnableMeasurementEvents(instrument, family);
         };
@@ -44,14 +44,15 @@ internal sealed partial class PrometheusText : IDisposable
             foreach (var family in families) family.ForgetObserved();
             listener.RecordObservableInstruments();
             var text = new StringBuilder(16 * 1024);
-            foreach (var family in families)
-            {
-                text.Append("# HELP ").Append(family.Name).Append(' ').Append(Escape(family.Help, quotes: false)).Append('\n');
-                text.Append("# TYPE ").Append(family.Name).Append(' ').Append(family.Type).Append('\n');
-                family.Write(text);
-            }
+            foreach (var family in families) family.Write(text);
             return text.ToString();
         }
+    }
+
+    /// <summary>What an instrument that is not observed has measured since the start.</summary>
+    public IReadOnlyList<MetricSum> Sums(Instrument instrument)
+    {
+        lock (rendering) return families.First(family => family.IsOf(instrument)).Sums();
     }
 
     public void Dispose() => listener.Dispose();
@@ -78,7 +79,7 @@ internal sealed partial class PrometheusText : IDisposable
         : double.IsNegativeInfinity(value) ? "-Inf"
         : value.ToString("R", CultureInfo.InvariantCulture);
 
-    private static string Escape(string text, bool quotes)
+    internal static string Escape(string text, bool quotes)
     {
         text = text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
         return quotes ? text.Replace("\"", "\\\"", StringComparison.Ordinal) : text;

@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Runtime.Loader;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -12,6 +13,9 @@ namespace Analytics.Actors.Node.Modules;
 /// <summary>Modules from an assembly outside this program, with the libraries that lie beside it.</summary>
 internal static class ModuleAssembly
 {
+    // A context that nobody holds loads nothing more, though its code still runs: a library that a module first needs in a call would not be found.
+    private static readonly ConditionalWeakTable<IModule, LoadContext> Contexts = [];
+
     // Settings are written by people: what the module does not know is a mistake, and what it needs must be there.
     private static readonly JsonSerializerOptions SettingsForm = new(JsonSerializerDefaults.Web)
     {
@@ -54,18 +58,21 @@ internal static class ModuleAssembly
             throw new ModuleLoadException($"{typeName} must have one public constructor, without parameters or with one: its settings");
         if (constructor.GetParameters() is not [{ } parameter])
             return settings is null or "{}"
-                ? (IModule)constructor.Invoke([])
+                ? [(IModule)constructor.Invoke([])]
                 : throw new ModuleLoadException($"settings: {typeName} takes none: its constructor has no parameter");
-        return (IModule)constructor.Invoke(
-            [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>())]);
-    });
+        return [(IModule)constructor.Invoke(
+            [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>())])];
+    })[0];
 
-    /// <summary>Loads an assembly in a context of its own, and says what is wrong in one line where that fails.</summary>
-    public static T Load<T>(string path, Func<Assembly, T> use)
+    /// <summary>Makes modules of an assembly in a context of its own, and says what is wrong in one line where that fails.</summary>
+    public static IReadOnlyList<IModule> Load(string path, Func<Assembly, IReadOnlyList<IModule>> make)
     {
         try
         {
-            return use(new LoadContext(path).Load());
+            var context = new LoadContext(path);
+            var modules = make(context.Load());
+            foreach (var module in modules) Contexts.Add(module, context);
+            return modules;
         }
         catch (Exception problem) when (problem is not ModuleLoadException)
         {
@@ -100,9 +107,8 @@ internal static class ModuleAssembly
 
     /// <summary>
     /// What this process has already, the module gets from it: only then is its IModule ours. All else comes from beside its own
-    /// file, so that two modules may need different versions of a library. It goes when nothing of it is used any more. Files are read, not mapped:
-    /// one that is copied over
-    /// while the node runs would pull the ground from under it.
+    /// file, so that two modules may need different versions of a library. It goes when no module of it is used any more. Files are read, not mapped:
+    /// one that is copied over while the node runs would pull the ground from under it.
     /// </summary>
     private sealed class LoadContext(string path) : AssemblyLoadContext(Path.GetFileNameWithoutExtension(path), isCollectible: true)
     {

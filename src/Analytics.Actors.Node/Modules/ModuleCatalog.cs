@@ -77,7 +77,7 @@ public sealed class ModuleCatalog
             var types = ModuleAssembly.ModulesOf(assembly).Where(type => type.GetConstructor(Type.EmptyTypes) is not null).ToList();
             if (types.Count == 0)
                 throw new ModuleLoadException($"{path}: holds no public type that implements {typeof(IModule).FullName} and has a parameterless constructor");
-            return (IReadOnlyList<IModule>)[.. types.Select(type => (IModule)Activator.CreateInstance(type)!)];
+            return [.. types.Select(type => (IModule)Activator.CreateInstance(type)!)];
         });
     }
 }

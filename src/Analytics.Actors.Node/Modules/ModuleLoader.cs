@@ -72,13 +72,19 @@ internal sealed class ModuleLoader(
 
         try
         {
-            var made = Make(module, codeTables, warn);
+            // Who ordered it hears why it does not load; what runs is well meanwhile.
+            var isLoaded = false;
+            var made = Make(module, codeTables, text =>
+            {
+                if (isLoaded) warn(text);
+            });
             if (made is PythonModule python && await python.Workers.LoadAsync().ConfigureAwait(false) is { } problem)
             {
                 await python.DisposeAsync().ConfigureAwait(false);
                 return problem;
             }
 
+            isLoaded = true;
             lock (gate)
             {
                 // Another version of the pipeline may have come meanwhile.

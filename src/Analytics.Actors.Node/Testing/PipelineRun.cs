@@ -33,8 +33,7 @@ public sealed class PipelineRun
     public static async Task<PipelineRun> OfAsync(string pipelineFile, string records, params IReadOnlyList<IModule> modules)
     {
         var pipeline = Files.Pipeline(pipelineFile);
-        using var told = new StringWriter();
-        await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), told);
+        await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), Console.Error);
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
         foreach (var module in modules) all[module.Name] = module;
         return Run(pipeline, all, "records", records);

@@ -9,7 +9,6 @@ internal sealed class NotReadableException(int line, int column, string why, str
 {
     public int Line => line;
     public int Column => column;
-    public string? Likely => likely;
 
     /// <summary>Where it is, for messages.</summary>
     public string Place => $"line {line}, column {column}";

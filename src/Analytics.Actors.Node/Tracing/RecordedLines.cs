@@ -5,7 +5,6 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Texts;

@@ -8,8 +8,8 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Tracing;
 
@@ -54,9 +54,6 @@ internal sealed class TraceRunner
 
     /// <summary>Virtual time, ms since 1970 UTC.</summary>
     public long NowMs { get; private set; }
-
-    /// <summary>The node under trace, for those who look at its state.</summary>
-    public NodeCore Core => core;
 
     /// <summary>A record of a source topic.</summary>
     /// <param name="value">Null: the record has none.</param>
@@ -185,7 +182,7 @@ internal sealed class TraceRunner
         }
         catch (Exception failure)
         {
-            return new CallOutcome(CallOutcomeKind.Error, default, $"{failure.GetType().Name}: {failure.Message}");
+            return RaisedInCode.Outcome(failure);
         }
     }
 

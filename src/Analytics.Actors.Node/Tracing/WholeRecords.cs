@@ -53,11 +53,11 @@ internal static class WholeRecords
         if (value is null || !pipeline.Topics.TryGetValue(name, out var topic) || topic.TimeMember is not { } member) return null;
         RecordSplitter.Split(topic, value, split);
         var locator = new MemberLocator([member]);
-        var found = new JsonSlice[1];
         long? newestMs = null;
         foreach (var item in split.Items)
         {
-            if (locator.TryLocate(item.Span, found) && EventTime.TryRead(found[0].Of(item.Span), topic.TimeZone ?? pipeline.TimeZone, out var timeMs))
+            if (locator.First(item.Span) is { IsPresent: true } found
+                && EventTime.TryRead(found.Of(item.Span), topic.TimeZone ?? pipeline.TimeZone, out var timeMs))
                 newestMs = Math.Max(newestMs ?? timeMs, timeMs);
         }
 

@@ -29,7 +29,7 @@ internal sealed class StoreUpgrade(
     private const int ToldBytes = 4 * 1024 * 1024;
     private static readonly TimeSpan SendLimit = TimeSpan.FromSeconds(30);
 
-    private readonly string reader = $"{settings.Group}.router";
+    private readonly string reader = ShardSettings.PositionsGroupOf(settings.Group);
 
     /// <returns>The version that counts from here on; null: another node is at it, too, and was quicker.</returns>
     public async Task<long?> EndAsync(string node, DateTimeOffset now, CancellationToken cancellation)

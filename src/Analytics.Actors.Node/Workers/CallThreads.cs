@@ -117,40 +117,35 @@ internal sealed class CallThreads : ICallPlace, IDisposable
     // longer than the call.
     private static void Cancel(CancellationTokenSource cancellation) => _ = cancellation.CancelAsync();
 
-    // Where the module waits for something, its thread is free, and its answer comes by itself.
-    private async Task RunAsync(PlacedCall call, CancellationToken cancellation)
+    private async ValueTask<CallOutcome> RunAsync(PlacedCall call, CancellationToken cancellation)
     {
-        var outcome = CallOutcome.WithoutCode;
         try
         {
-            if (codeOf(call.Order.Module.Name) is { } module)
-            {
-                // Until this method returns: the thread has none.
-                if (call.Trace() is { } activity) Activity.Current = activity;
-                var result = module.CallAsync(call.Order.Input, cancellation);
-                CrashPoint.Reached(CrashPoint.ModuleRunning);
-                outcome = CallOutcome.Of(await result.ConfigureAwait(false));
-            }
+            if (codeOf(call.Order.Module.Name) is not { } module) return CallOutcome.WithoutCode;
+            // Until this method returns: the thread has none.
+            if (call.Trace() is { } activity) Activity.Current = activity;
+            var result = module.CallAsync(call.Order.Input, cancellation);
+            CrashPoint.Reached(CrashPoint.ModuleRunning);
+            return CallOutcome.Of(await result.ConfigureAwait(false));
         }
         catch (Exception failure)
         {
-            outcome = new CallOutcome(CallOutcomeKind.Error, default, Describe(failure));
+            return RaisedInCode.Outcome(failure);
         }
-
-        End(call, outcome);
     }
 
-    private static string Describe(Exception failure) =>
-        failure is AggregateException { InnerException: { } inner } ? Describe(inner) : $"{failure.GetType().Name}: {failure.Message}";
+    private async Task EndAsync(PlacedCall call, ValueTask<CallOutcome> outcome) => End(call, await outcome.ConfigureAwait(false), false);
 
-    private void End(PlacedCall call, in CallOutcome outcome)
+    /// <param name="isBack">The thread that ran it takes the next one.</param>
+    private void End(PlacedCall call, in CallOutcome outcome, bool isBack)
     {
         lock (gate)
         {
             running.Remove(call);
             lenders.Remove(call);
             lastEndedAt = time.GetTimestamp();
-            Wake();
+            if (isBack) coming++;
+            else Wake();
         }
 
         // Nobody else knows it any more.
@@ -228,7 +223,11 @@ internal sealed class CallThreads : ICallPlace, IDisposable
                 }
             }
 
-            _ = RunAsync(call, cancellation.Token);
+            // Where the module waits for something, this thread is free at once, and the answer comes by itself.
+            var outcome = RunAsync(call, cancellation.Token);
+            isComing = outcome.IsCompletedSuccessfully;
+            if (isComing) End(call, outcome.Result, true);
+            else _ = EndAsync(call, outcome);
         }
     }
 

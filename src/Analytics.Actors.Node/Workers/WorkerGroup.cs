@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Node.Workers;
 

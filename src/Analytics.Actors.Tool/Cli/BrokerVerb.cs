@@ -7,6 +7,9 @@ namespace Analytics.Actors.Tool.Cli;
 /// <summary>The verb <c>broker</c>: the embedded broker as a process of its own.</summary>
 internal static class BrokerVerb
 {
+    /// <summary>That of the configuration that comes with the program.</summary>
+    public const int UsualPort = 9092;
+
     /// <summary>Who orders; null where nobody ever does, as behind nohup, in a service or a container: that is no end.</summary>
     public static TextReader? Orders() =>
         OperatingSystem.IsLinux() && File.ResolveLinkTarget("/proc/self/fd/0", returnFinalTarget: false)?.FullName == "/dev/null" ? null : Console.In;
@@ -15,14 +18,14 @@ internal static class BrokerVerb
         int brokers, int port, PipelineConfiguration pipeline, string group, int shards, int partitions, TextReader? input, TextWriter output,
         CancellationToken cancellation)
     {
-        if (brokers is < 1 or > EmbeddedBroker.BrokersMax) throw new BadArgumentsException($"--brokers {brokers}: must be 1 to {EmbeddedBroker.BrokersMax}");
-        if (shards is < 1 or > 4_096) throw new BadArgumentsException($"--shards {shards}: must be 1 to 4096");
-        if (partitions is < 1 or > 4_096) throw new BadArgumentsException($"--partitions {partitions}: must be 1 to 4096");
+        Bounds.Require("--brokers", brokers, EmbeddedBroker.BrokersMax);
+        Bounds.Require("--shards", shards, 4_096);
+        Bounds.Require("--partitions", partitions, 4_096);
         if (port is < 0 or > 65_535) throw new BadArgumentsException($"--port {port}: must be 0 to 65535");
         using var broker = EmbeddedBroker.Start(brokers, Topics(pipeline, group, shards, partitions));
         await output.WriteLineAsync($"bootstrap: {broker.BootstrapServers}").ConfigureAwait(false);
         using var known = port == 0 ? null : KnownAddress.Open(port, broker.BootstrapServers);
-        if (known is not null) await output.WriteLineAsync($"also at {known.Address}, where nodes and verbs look by themselves").ConfigureAwait(false);
+        if (known is not null) await output.WriteLineAsync(KnownAt(known.Address, port)).ConfigureAwait(false);
         else if (port != 0) await output.WriteLineAsync($"port {port} is in use: name the addresses above by KAFKA_BOOTSTRAP_SERVERS").ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         try
@@ -43,6 +46,10 @@ internal static class BrokerVerb
 
         return Verbs.Done;
     }
+
+    internal static string KnownAt(string address, int port) => port == UsualPort
+        ? $"also at {address}, where nodes and verbs look by themselves"
+        : $"also at {address}; nodes and verbs find it by KAFKA_BOOTSTRAP_SERVERS={address}";
 
     private static Dictionary<string, int> Topics(PipelineConfiguration pipeline, string group, int shards, int partitions)
     {

@@ -98,7 +98,7 @@ internal sealed class ClusterVerbs(Desk desk)
         var command = new Command("status", "is the cluster healthy, and if not, why; exit code 1 where it is not");
         var look = new Look(desk, command);
         command.SetAction((parse, cancellation) =>
-            look.ShowAsync(parse, AskStatusAsync, status => HelpText.AsTyped(Describe((JsonObject)status)), cancellation,
+            look.ShowAsync(parse, AskStatusAsync, status => Describe((JsonObject)status), cancellation,
                 status => IsTrue(status["healthy"]) ? Verbs.Done : Verbs.Failed));
         return command;
     }
@@ -242,7 +242,7 @@ internal sealed class ClusterVerbs(Desk desk)
                     cancellation).ConfigureAwait(false);
             return await look.ShowAsync(
                 parse, (client, stop) => client.PostAsync($"{Root}/cluster/{what}", new JsonObject { ["node"] = node, ["by"] = parse.GetValue(by) }, stop),
-                answer => HelpText.AsTyped(tell(node, answer as JsonObject ?? [])), cancellation).ConfigureAwait(false);
+                answer => tell(node, answer as JsonObject ?? []), cancellation).ConfigureAwait(false);
         });
         return command;
     }

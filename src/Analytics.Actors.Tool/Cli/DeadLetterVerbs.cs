@@ -188,8 +188,11 @@ internal sealed class DeadLetterVerbs(Desk desk)
         public IReadOnlyList<(string Name, string Value)> Given(ParseResult parse) =>
             [.. options.Where(option => parse.GetValue(option) is not null).Select(option => (option.Name[2..], parse.GetValue(option)!))];
 
-        public int? Limit(ParseResult parse) => parse.GetValue(limit) is { } most and (< 1 or > 10_000)
-            ? throw new BadArgumentsException($"--limit {most}: must be 1 to 10000")
-            : parse.GetValue(limit);
+        public int? Limit(ParseResult parse)
+        {
+            var most = parse.GetValue(limit);
+            Bounds.Require("--limit", most, 10_000);
+            return most;
+        }
     }
 }

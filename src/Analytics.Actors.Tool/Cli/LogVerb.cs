@@ -31,7 +31,7 @@ internal sealed class LogVerb(Desk desk)
         tail.SetAction((parse, cancellation) =>
         {
             var most = parse.GetValue(lines);
-            if (most is < 1 or > 10_000) throw new BadArgumentsException($"--lines {most}: must be 1 to 10000");
+            Bounds.Require("--lines", most, 10_000);
             List<string> query = [];
             // Lines show their level in capitals; who copies it from there means the same.
             if (parse.GetValue(level) is { } lowest)

@@ -23,6 +23,9 @@ internal sealed record Desk(TimeProvider Time, bool IsRedrawn)
 
     public int? Height { get; init; }
 
+    /// <summary>How this program is called here.</summary>
+    public string Program { get; init; } = OwnName.Typed;
+
     /// <summary>Somebody sits there who can be asked.</summary>
     public bool CanAnswer { get; init; }
 }
@@ -67,8 +70,8 @@ internal sealed class Look
 
     public bool AsJson(ParseResult parse) => parse.GetValue(json);
 
-    /// <summary>Without lines that the terminal would break within a word.</summary>
-    public string Fit(string text) => Screen.Fit(text, desk.Width);
+    /// <summary>What nodes say, with commands as they are typed here, and without lines that the terminal would break within a word.</summary>
+    public string Fit(string text) => Screen.Fit(HelpText.AsTyped(text, desk.Program), desk.Width);
 
     public DateTimeOffset Now => desk.Time.GetUtcNow();
 

@@ -1,8 +1,6 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Tool.Cli;
 
@@ -31,7 +29,8 @@ internal sealed record ModuleUpload(
     {
         try
         {
-            if (JsonNode.Parse(record.Value.Span, documentOptions: Deep) is not JsonObject upload) return null;
+            using var value = JsonDocument.Parse(record.Value, Deep);
+            if (Read(value.RootElement) is not JsonObject upload) return null;
             var place = new LogPlace(record.TimestampMs, record.Partition.Partition, record.Offset);
             if (upload["output"] is JsonObject alone && upload[Station] is { } station)
             {
@@ -63,6 +62,22 @@ internal sealed record ModuleUpload(
             Missing = [.. Missing.Where(missing => missing == station)],
         };
         return its.Results.Count + its.Failed.Count + its.Missing.Count == 0 ? null : its;
+    }
+
+    // Of a member that a module wrote twice the last one counts, as for most readers.
+    private static JsonNode? Read(JsonElement value)
+    {
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.Object:
+                var members = new JsonObject();
+                foreach (var member in value.EnumerateObject()) members[member.Name] = Read(member.Value);
+                return members;
+            case JsonValueKind.Array:
+                return new JsonArray([.. value.EnumerateArray().Select(Read)]);
+            default:
+                return value.ValueKind == JsonValueKind.Null ? null : JsonValue.Create(value.Clone());
+        }
     }
 
     private static string Text(JsonNode? node) => node?.ToString() ?? "";

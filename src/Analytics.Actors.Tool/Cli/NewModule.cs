@@ -44,7 +44,7 @@ internal static class NewModule
             : pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile}: has no topic that a module could read");
         var type = Template.TypeName(name);
         var folder = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", CodeOptions.DefaultFolder);
-        var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder, pipelineFile) : CSharp(type, name, folder, pipelineFile);
+        var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder) : CSharp(type, name, folder);
         var text = AddEntry(Files.Json(source), "modules", $$"""    "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}" }""", pipeline.Modules.Count > 0);
         var wrong = PipelineReader.Read(Encoding.UTF8.GetBytes(text), pipelineFile).Problems;
         if (wrong.Count > 0)
@@ -61,7 +61,7 @@ internal static class NewModule
 
         File.WriteAllText(pipelineFile, text);
         return $"written: {string.Join(", ", files.Select(file => file.Path))}\nadded "
-            + $"to {pipelineFile}: {name}\nnext:\n{string.Join('\n', next.Select(line => "  " + line))}";
+            + $"to {pipelineFile}: {name}\nnext:\n{string.Join('\n', next.Concat(Running(name, pipelineFile, topic)).Select(line => "  " + line))}";
     }
 
     // Where there is no Python, nobody can tell.
@@ -98,17 +98,16 @@ internal static class NewModule
         return text;
     }
 
-    private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) Python(
-        string name, string folder, string pipeline) =>
+    private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) Python(string name, string folder) =>
         ($"python:{name}:{name}",
             [
                 (Path.Combine(folder, $"{name}.py"), Template.Read("module.py", name)),
                 (Path.Combine(folder, $"test_{name}.py"), Template.Read("test_module.py", name)),
             ],
-            [$"python3 -m unittest discover {folder}", .. Running(name, pipeline)]);
+            [$"python3 -m unittest discover {folder}"]);
 
     private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) CSharp(
-        string type, string name, string folder, string pipeline)
+        string type, string name, string folder)
     {
         var project = Path.Combine(folder, type);
         var tests = Path.Combine(folder, $"{type}.Tests");
@@ -125,15 +124,15 @@ internal static class NewModule
                     : Array.Empty<string>(),
                 $"dotnet build {project}",
                 $"dotnet test {tests}",
-                .. Running(name, pipeline),
             ]);
     }
 
-    private static IEnumerable<string> Running(string name, string pipeline) =>
+    private static IEnumerable<string> Running(string name, string pipeline, string topic) =>
     [
         $"analytics config apply {pipeline}     # where nodes run already",
         $"analytics modules try {name} --station ID --watch     # whenever you save it, with what a running cluster has of a station",
-        "analytics demo     # calls it for simulated stations",
+        // They send nothing else than their own topics.
+        .. topic == Topic ? ["analytics demo     # calls it for simulated stations"] : Array.Empty<string>(),
     ];
 
     // An installed program is gone with its next version, and elsewhere on the next machine: its packages are not. One that was built or
@@ -146,23 +145,26 @@ internal static class NewModule
           </ItemGroup>
         """;
 
-    private static string FromProgram(string project, string reference) => $"""
+    private static string FromProgram(string project, params string[] items) => $"""
           <PropertyGroup>
             <!-- The folder of the program analytics. -->
             <Analytics Condition="'$(Analytics)' == ''">{Path.GetRelativePath(Path.GetFullPath(project), AppContext.BaseDirectory).TrimEnd('/')}</Analytics>
           </PropertyGroup>
           <ItemGroup>
-            <Reference {reference} />
+            {string.Join("\n    ", items)}
           </ItemGroup>
         """;
 
     // The program has it already where the module runs.
     private static string Core(string project) => OwnName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Core" Version="{Version}" ExcludeAssets="runtime" """.TrimEnd())
-        : FromProgram(project, """Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" """.TrimEnd());
+        : FromProgram(project, """<Reference Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" />""");
 
     // The test kit runs records as a node does, with all that lies beside one.
     private static string TestKit(string project) => OwnName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Node" Version="{Version}" """.TrimEnd())
-        : FromProgram(project, """Include="$(Analytics)/*.dll" """.TrimEnd());
+        : FromProgram(project,
+            """<Reference Include="$(Analytics)/*.dll" />""",
+            """<None Include="$(Analytics)/python/**/*.py" LinkBase="python" CopyToOutputDirectory="PreserveNewest" />""",
+            """<None Include="$(Analytics)/cluster-config/modules/*.dll" LinkBase="cluster-config/modules" CopyToOutputDirectory="PreserveNewest" />""");
 }

@@ -64,7 +64,7 @@ internal sealed class PositionVerbs(Desk desk)
 
     private static string State(JsonNode line)
     {
-        var gap = line["gap"] is { } found ? $"{found["at"]}: {found["from"] ?? "?"} to {found["to"] ?? "?"}, {found["reason"]}" : "";
+        var gap = line["gap"] is { } found ? $"{Time(found["at"])}: {found["from"] ?? "?"} to {found["to"] ?? "?"}, {found["reason"]}" : "";
         if (line["stopped"] is { } stopped) return $"STOPPED: {stopped}";
         if (IsTrue(line["wanted"])) return $"to be taken up: {gap}";
         return gap.Length > 0 ? $"gap {gap}" : IsTrue(line["here"]) ? $"read by {line["node"]}" : "as stored";

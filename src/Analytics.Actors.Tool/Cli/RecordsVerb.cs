@@ -5,7 +5,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
@@ -33,7 +32,7 @@ internal sealed class RecordsVerb
         topic.CompletionSources.Add(_ => PlatformInUse.Options.Names(pipeline => pipeline.Topics.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
-            if (parse.GetValue(last) is < 1 or > LastMax) throw new BadArgumentsException($"--last {parse.GetValue(last)}: must be 1 to {LastMax}");
+            Bounds.Require("--last", parse.GetValue(last), LastMax);
             using var found = await platform.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
             var sinceMs = parse.GetValue(since) is { } text ? TimeOf(text, found.Pipeline) : (long?)null;
             var most = parse.GetValue(last) ?? (sinceMs is null ? UsualLast : LastMax);

@@ -31,7 +31,7 @@ internal sealed class ResultsVerb
         module.CompletionSources.Add(_ => PlatformInUse.Options.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
-            if (parse.GetValue(lines) is < 1 or > 10_000) throw new BadArgumentsException($"--lines {parse.GetValue(lines)}: must be 1 to 10000");
+            Bounds.Require("--lines", parse.GetValue(lines), 10_000);
             using var found = await platform.FindAsync(parse, "analytics-results", cancellation).ConfigureAwait(false);
             var name = parse.GetValue(module)!;
             var known = found.Pipeline.Modules;

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Kafka;
@@ -24,7 +23,7 @@ internal static class SimulateVerb
         using var room = new SemaphoreSlim(UnacknowledgedMax, UnacknowledgedMax);
         using var producer = new StationProducer(platform.Kafka, topic => partitions[topic]);
         await producer.PrepareAsync(partitions.Keys, Limit).ConfigureAwait(false);
-        using var fleet = new StationFleet(new FleetOptions
+        var fleet = new StationFleet(new FleetOptions
         {
             StartMs = DemoFeed.NowMs, Stations = request.Stations, Seed = request.Seed, RecordsPerSecond = request.Rate, TimeZone = platform.Pipeline.TimeZone,
             // Broken ones are the demo's: who tries something of his own looks for his own mistakes.

@@ -31,7 +31,7 @@ internal sealed class StationVerbs(Desk desk)
         command.SetAction((parse, cancellation) =>
         {
             var most = parse.GetValue(limit);
-            if (most is < 1 or > 10_000) throw new BadArgumentsException($"--limit {most}: must be 1 to 10000");
+            Bounds.Require("--limit", most, 10_000);
             if (parse.GetValue(stale) && parse.GetValue(after) is not null)
                 throw new BadArgumentsException("--after: goes with the list by id, not with --stale");
             List<string> query = [$"limit={most}"];
@@ -74,7 +74,7 @@ internal sealed class StationVerbs(Desk desk)
                     answer => Describe(answer, look.Now), cancellation).ConfigureAwait(false);
             if (what == "why")
                 return await look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
-                    answer => HelpText.AsTyped(Explain(answer, look.Now)), cancellation).ConfigureAwait(false);
+                    answer => Explain(answer, look.Now), cancellation).ConfigureAwait(false);
             if (what == "forget")
                 await look.ConfirmAsync(parse, parse.GetValue(yes), $"Everything that is held of station {Visible(station)} will be deleted.", cancellation)
                     .ConfigureAwait(false);

@@ -97,8 +97,10 @@ internal static class Tables
 
     public static bool IsTrue(JsonNode? value) => value?.GetValueKind() == JsonValueKind.True;
 
-    /// <summary>A time in ms since 1970, in UTC. Records may carry numbers that are none: these stand as they are.</summary>
-    public static string Time(JsonNode? ms) => ms is null ? "-" : RecordTimestamp.Utc((long)Number(ms));
+    /// <summary>A time in ms since 1970, or as ISO 8601 has it, in UTC. Records may carry numbers that are none: these stand as they are.</summary>
+    public static string Time(JsonNode? time) => time is null ? "-" : RecordTimestamp.Utc(time.GetValueKind() == JsonValueKind.String
+        ? DateTimeOffset.Parse(time.GetValue<string>(), CultureInfo.InvariantCulture).ToUnixTimeMilliseconds()
+        : (long)Number(time));
 
     /// <summary>How long ago a time in ms since 1970 was.</summary>
     public static string Ago(JsonNode? ms, DateTimeOffset now) => ms is null ? "-" : Span((now.ToUnixTimeMilliseconds() - Number(ms)) / 1000);

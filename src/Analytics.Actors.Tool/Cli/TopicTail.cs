@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Confluent.SchemaRegistry;

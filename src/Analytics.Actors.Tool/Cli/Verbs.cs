@@ -3,7 +3,6 @@ using System.CommandLine.Completions;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Terminal;
 
@@ -15,9 +14,6 @@ namespace Analytics.Actors.Tool.Cli;
 /// </summary>
 internal static class Verbs
 {
-    /// <summary>The argument of a node that ends with the program that started it.</summary>
-    internal const string UntilInputEnds = "--until-input-ends";
-
     public const int Done = 0;
     public const int Failed = 1;
     public const int BadArguments = 2;
@@ -25,7 +21,7 @@ internal static class Verbs
     /// <param name="workshop">Verbs of the program that is this one and more; null: it is this one.</param>
     public static async Task<int> RunAsync(string[] args, WorkshopVerbs? workshop = null)
     {
-        using var signals = new StopSignals(ignoresInterrupts: args.Contains(UntilInputEnds));
+        using var signals = new StopSignals(ignoresInterrupts: args.Contains(OwnProgram.UntilInputEnds));
         return await RunAsync(args, Desk.Own, Console.Out, Console.Error, signals.Stop, workshop).ConfigureAwait(false);
     }
 
@@ -122,7 +118,7 @@ internal static class Verbs
         };
         command.SetAction(async (parse, cancellation) =>
         {
-            if (parse.GetValue(nodes) is < 1 or > 8) throw new BadArgumentsException($"--nodes {parse.GetValue(nodes)}: must be 1 to 8");
+            Bounds.Require("--nodes", parse.GetValue(nodes), 8);
             if (parse.GetValue(nodes) > 1 && parse.GetValue(fault) is { } planted)
                 throw new BadArgumentsException($"--fault {planted}: faults are planted inside the demo's own process, which runs a node only without --nodes");
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
@@ -154,8 +150,10 @@ internal static class Verbs
     {
         var config = ConfigOption();
         var set = SetOption();
-        var input = new Option<bool>(
-            UntilInputEnds) { Description = "also stops in order when its standard input ends, so that it does not outlive the program that started it" };
+        var input = new Option<bool>(OwnProgram.UntilInputEnds)
+        {
+            Description = "also stops in order when its standard input ends, so that it does not outlive the program that started it",
+        };
         var command = new Command("node", "one node of a cluster, until SIGTERM, Ctrl-C, or analytics cluster leave") { config, set, input };
         command.SetAction((parse, cancellation) => NodeVerb.RunAsync(
             parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(input) ? Console.In : null, Console.Out, Console.Error, cancellation));
@@ -168,7 +166,7 @@ internal static class Verbs
         var port = new Option<int>("--port")
         {
             Description = "where it can be found beside its own ports, which are others each time; 0: nowhere",
-            DefaultValueFactory = _ => 9092,
+            DefaultValueFactory = _ => BrokerVerb.UsualPort,
         };
         var pipeline = PipelineOption();
         var group = new Option<string>("--group") { Description = "the group whose internal topics are made", DefaultValueFactory = _ => "analytics-dev" };
@@ -214,7 +212,7 @@ internal static class Verbs
 
     private static void CheckFleet(int stations, double rate)
     {
-        if (stations is < 1 or > 100_000) throw new BadArgumentsException($"--stations {stations}: must be 1 to 100000");
+        Bounds.Require("--stations", stations, 100_000);
         if (rate is < 0.1 or > 100_000) throw new BadArgumentsException($"--rate {rate}: must be 0.1 to 100000 records a second");
     }
 

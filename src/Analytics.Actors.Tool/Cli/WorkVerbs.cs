@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Configuration;
 using static Analytics.Actors.Tool.Cli.Tables;
 
 namespace Analytics.Actors.Tool.Cli;
@@ -51,7 +50,7 @@ internal sealed class WorkVerbs(Desk desk)
         command.SetAction((parse, cancellation) =>
         {
             var most = parse.GetValue(limit);
-            if (most is < 1 or > 10_000) throw new BadArgumentsException($"--limit {most}: must be 1 to 10000");
+            Bounds.Require("--limit", most, 10_000);
             var isAll = parse.GetValue(module) is null && !parse.GetValue(open);
             return look.ShowAsync(parse, async (node, stop) =>
             {
@@ -91,7 +90,8 @@ internal sealed class WorkVerbs(Desk desk)
             [
                 Text(source!["topic"]), Text(source["partition"]), Text(source["node"]), Text(source["position"]), Text(source["end"]), Count(source["lag"]),
                 Time(source["last_record"]), AgeOf(source["last_record"], look.Now), Count(source["records_per_second"]),
-                source["stopped"] is { } stopped ? $"STOPPED: {stopped}" : source["gap"] is { } gap ? $"gap at {gap["at"]}: {gap["reason"]}" : Stale(source),
+                source["stopped"] is { } stopped ? $"STOPPED: {stopped}"
+                    : source["gap"] is { } gap ? $"gap at {Time(gap["at"])}: {gap["reason"]}" : Stale(source),
             ])), cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:

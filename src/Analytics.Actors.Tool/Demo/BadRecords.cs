@@ -71,7 +71,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
     {
         payloads.BeginList(member);
         write(first, nowMs);
-        payloads.Json.WriteRawValue(badItem, skipInputValidation: true);
+        payloads.Json.WriteRawValue(Encoding.UTF8.GetBytes(badItem));
         write(second, nowMs);
         payloads.EndList(member);
         return new DemoRecord(topic, null, nowMs, payloads.Take(), new Expectation
@@ -86,12 +86,12 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
     private DemoRecord WrongFieldType(SimulatedStation station, long nowMs)
     {
         payloads.Json.WriteStartObject();
-        if (station.IntegerId != 0) payloads.Json.WriteNumber("stationId", station.IntegerId);
-        else payloads.Json.WriteString("stationId", station.Id);
+        if (station.IntegerId != 0) payloads.Json.WriteNumber("stationId"u8, station.IntegerId);
+        else payloads.Json.WriteString("stationId"u8, station.Id);
         // One text could be read as a list of one; this is a list in a way of its own.
-        payloads.Json.WriteString("gunNo", "01,02");
-        payloads.Json.WriteString("hostCode", "H1");
-        payloads.Json.WriteString("status", "idle");
+        payloads.Json.WriteString("gunNo"u8, "01,02");
+        payloads.Json.WriteString("hostCode"u8, "H1");
+        payloads.Json.WriteString("status"u8, "idle");
         payloads.Json.WriteEndObject();
         return new DemoRecord(ScheduleTopics.Gun, station.Id, nowMs, payloads.Take(), new Expectation
         {

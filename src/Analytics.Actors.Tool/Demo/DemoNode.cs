@@ -57,7 +57,7 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
 
     public async Task<DemoActivity> ReadAsync()
     {
-        var counters = node.Observer.Counters;
+        var counters = node.Observer.Metrics;
         var activity = new DemoActivity
         {
             FetchedByTopic = counters.FetchedByTopic,

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Demo;
 
@@ -104,7 +104,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     private NodeProcess Start(string file)
     {
-        var process = new NodeProcess(Path.GetFileNameWithoutExtension(file), OwnProgram.With("node", "--config", file, Cli.Verbs.UntilInputEnds));
+        var process = new NodeProcess(Path.GetFileNameWithoutExtension(file), OwnProgram.With("node", "--config", file, OwnProgram.UntilInputEnds));
         process.Ended.ContinueWith(_ =>
         {
             if (isStopping) return;

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
@@ -153,7 +152,6 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     private JsonObject Configuration(int number, string directory, string pipelineFile, DemoBroker broker)
     {
         JsonObject Listening(int usual) => new() { ["host"] = "127.0.0.1", ["port"] = number == 1 ? PortOrAny(usual) : 0 };
-        var calls = Math.Max(4, Environment.ProcessorCount);
         return new JsonObject
         {
             ["group"] = broker.Group,
@@ -166,8 +164,6 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             },
             ["shards"] = broker.Shards,
             ["store"] = new JsonObject { ["path"] = Path.Combine(directory, "demo.db") },
-            ["pools"] = new JsonObject(
-                pipeline.Modules.Values.Select(module => module.Pool).Append("default").Distinct().Select(pool => KeyValuePair.Create(pool, (JsonNode?)calls))),
             ["code"] = new JsonObject
             {
                 ["folders"] = JsonSerializer.SerializeToNode(options.Code.Folders),
@@ -212,7 +208,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private async Task SimulateAsync(DemoFeed feed, int shards, Stopwatch begun, Task failure, CancellationToken cancellation)
     {
-        using var fleet = new StationFleet(new FleetOptions
+        var fleet = new StationFleet(new FleetOptions
         {
             StartMs = DemoFeed.NowMs,
             Stations = options.Stations,

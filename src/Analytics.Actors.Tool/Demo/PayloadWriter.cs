@@ -1,7 +1,5 @@
-using System.Buffers;
 using System.Globalization;
-using System.Text.Encodings.Web;
-using System.Text.Json;
+using System.Text;
 
 namespace Analytics.Actors.Tool.Demo;
 
@@ -9,24 +7,13 @@ namespace Analytics.Actors.Tool.Demo;
 /// Writes the payloads of the simulated stations, as stations send them: one buffer and one JSON writer serve all
 /// records, only the finished bytes are allocated.
 /// </summary>
-internal sealed class PayloadWriter : IDisposable
+internal sealed class PayloadWriter(int decimals = 0)
 {
     // Cars that still charge carry this end, as the platforms' own orders do.
     private const string NotEnded = "2070-01-02 08:00:01";
 
-    private static readonly JsonEncodedText StationId = JsonEncodedText.Encode("stationId");
-    private static readonly JsonEncodedText HostCode = JsonEncodedText.Encode("hostCode");
-    private static readonly JsonEncodedText SendTime = JsonEncodedText.Encode("sendTime");
-    private static readonly JsonEncodedText GunNo = JsonEncodedText.Encode("gunNo");
-    private static readonly JsonEncodedText GunPower = JsonEncodedText.Encode("gunPower");
-    private static readonly JsonEncodedText GunAverage = JsonEncodedText.Encode("outputPowerPerGunAvg");
-    private static readonly JsonEncodedText GunPeak = JsonEncodedText.Encode("outputPowerPerGunMax");
-    private static readonly JsonEncodedText StationAverage = JsonEncodedText.Encode("outputPowerPerStationAvg");
-    private static readonly JsonEncodedText StationPeak = JsonEncodedText.Encode("outputPowerPerStationMax");
-    private static readonly JsonEncodedText DcWorkStatus = JsonEncodedText.Encode("dcWorkStatus");
-    private static readonly JsonEncodedText DcdcPower = JsonEncodedText.Encode("dcdcPower");
-    private static readonly JsonEncodedText[] FeeNo =
-        [.. Enumerable.Range(1, 48).Select(position => JsonEncodedText.Encode(string.Create(CultureInfo.InvariantCulture, $"feeNo{position}")))];
+    private static readonly byte[][] FeeNo =
+        [.. Enumerable.Range(1, 48).Select(position => Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"feeNo{position}")))];
 
     // Half hours of the day by tariff kind, in the codes of the shipped pipeline: 00 sharp, 01 peak, 02 flat, 03 ebb, 04 other.
     private static readonly string[] Tariff =
@@ -39,26 +26,13 @@ internal sealed class PayloadWriter : IDisposable
     private static readonly string[] Skies = ["sunny", "cloudy", "overcast", "rain", "storm"];
     private static readonly string[] Seasons = ["winter", "spring", "summer", "autumn"];
 
-    private readonly ArrayBufferWriter<byte> buffer = new(64 * 1024);
-    private readonly Utf8JsonWriter json;
-
-    public PayloadWriter() =>
-        json = new Utf8JsonWriter(buffer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true });
-
-    public void Dispose() => json.Dispose();
+    private readonly JsonText json = new(decimals);
 
     /// <summary>The writer itself, for what differs from the usual; to be ended by <see cref="Take"/>.</summary>
-    public Utf8JsonWriter Json => json;
+    public JsonText Json => json;
 
     /// <summary>What was written since the last call.</summary>
-    public byte[] Take()
-    {
-        json.Flush();
-        var value = buffer.WrittenSpan.ToArray();
-        buffer.ResetWrittenCount();
-        json.Reset();
-        return value;
-    }
+    public byte[] Take() => json.Take();
 
     public byte[] Alone(SimulatedStation station, long nowMs, Action<SimulatedStation, long> write)
     {
@@ -84,7 +58,7 @@ internal sealed class PayloadWriter : IDisposable
         }
 
         json.WriteStartObject();
-        json.WriteStartArray(member);
+        json.WriteStartArray(Encoding.UTF8.GetBytes(member));
     }
 
     public void EndList(string? member)
@@ -96,20 +70,20 @@ internal sealed class PayloadWriter : IDisposable
     public void Param(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        json.WriteString("stationName", "demo");
-        json.WriteNumber("stationLng", station.Longitude);
-        json.WriteNumber("stationLat", station.Latitude);
-        json.WriteNumber("gunNum", station.Guns.Count);
-        json.WriteNumber("gridCapacity", station.GridCapacityKw);
-        json.WriteString("meterId", station.MeterId);
-        json.WriteNumber("powerNum", station.Hosts.Count);
-        json.WriteNumber("normalCap", 186.8);
-        json.WriteNumber("normalClap", 0.5);
-        json.WriteStartArray(HostCode);
+        json.WriteString("stationName"u8, "demo");
+        json.WriteNumber("stationLng"u8, station.Longitude);
+        json.WriteNumber("stationLat"u8, station.Latitude);
+        json.WriteNumber("gunNum"u8, station.Guns.Count);
+        json.WriteNumber("gridCapacity"u8, station.GridCapacityKw);
+        json.WriteString("meterId"u8, station.MeterId);
+        json.WriteNumber("powerNum"u8, station.Hosts.Count);
+        json.WriteNumber("normalCap"u8, 186.8);
+        json.WriteNumber("normalClap"u8, 0.5);
+        json.WriteStartArray("hostCode"u8);
         foreach (var host in station.Hosts) json.WriteStringValue(host);
         json.WriteEndArray();
-        json.WriteStartObject("power");
-        json.WriteStartArray("powerIds");
+        json.WriteStartObject("power"u8);
+        json.WriteStartArray("powerIds"u8);
         json.WriteStringValue("p1");
         json.WriteEndArray();
         json.WriteEndObject();
@@ -128,33 +102,34 @@ internal sealed class PayloadWriter : IDisposable
     {
         var usual = station.UsualLoad(hour * 3_600_000);
         BeginItem(station);
-        json.WriteString(HostCode, station.Hosts[0]);
-        if (sendTime is null) Time(SendTime, station.LocalTime(hour * 3_600_000));
-        else json.WriteString(SendTime, sendTime);
-        json.WriteStartObject(GunPower);
-        json.WriteStartArray(GunNo);
-        foreach (var gun in station.Guns) json.WriteStringValue(gun.Number);
+        json.WriteString("hostCode"u8, station.Hosts[0]);
+        if (sendTime is null) json.WriteTime("sendTime"u8, station.LocalTime(hour * 3_600_000));
+        else json.WriteString("sendTime"u8, sendTime);
+        json.WriteStartObject("gunPower"u8);
+        json.WriteStartArray("gunNo"u8);
+        for (var gun = 0; gun < station.Guns.Count; gun++) json.WriteStringValue(station.Guns[gun].Number);
         json.WriteEndArray();
         var (average, peak) = (0.0, 0.0);
-        json.WriteStartArray(GunAverage);
-        for (var gun = 0; gun < station.Guns.Count; gun++)
+        Span<double> peaks = stackalloc double[station.Guns.Count];
+        json.WriteStartArray("outputPowerPerGunAvg"u8);
+        for (var gun = 0; gun < peaks.Length; gun++)
         {
-            var power = station.HourOfGun(gun, hour, usual);
-            average += power.Average;
-            peak += power.Peak;
-            json.WriteNumberValue(power.Average);
+            (var power, peaks[gun]) = station.HourOfGun(gun, hour, usual);
+            average += power;
+            peak += peaks[gun];
+            json.WriteNumberValue(power);
         }
 
         json.WriteEndArray();
-        json.WriteStartArray(GunPeak);
-        for (var gun = 0; gun < station.Guns.Count; gun++) json.WriteNumberValue(station.HourOfGun(gun, hour, usual).Peak);
+        json.WriteStartArray("outputPowerPerGunMax"u8);
+        foreach (var power in peaks) json.WriteNumberValue(power);
         json.WriteEndArray();
         json.WriteEndObject();
         // A few stations do not send the totals: their series must then be absent, not zero.
         if (station.Index % 10 != 4)
         {
-            json.WriteNumber(StationAverage, Math.Round(average, 1));
-            json.WriteNumber(StationPeak, Math.Round(peak, 1));
+            json.WriteNumber("outputPowerPerStationAvg"u8, station.Shown(average));
+            json.WriteNumber("outputPowerPerStationMax"u8, station.Shown(peak));
         }
 
         json.WriteEndObject();
@@ -168,9 +143,9 @@ internal sealed class PayloadWriter : IDisposable
             var date = today.Date.AddDays(day);
             var isWeekend = date.DayOfWeek is DayOfWeek.Saturday or DayOfWeek.Sunday;
             json.WriteStartObject();
-            json.WriteString("date", date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture));
-            json.WriteNumber("isHoliday", date is { Day: 1, Month: 1 or 5 or 10 } ? 1 : 0);
-            json.WriteNumber("isWeekend", isWeekend ? 1 : 0);
+            json.WriteString("date"u8, date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture));
+            json.WriteNumber("isHoliday"u8, date is { Day: 1, Month: 1 or 5 or 10 } ? 1 : 0);
+            json.WriteNumber("isWeekend"u8, isWeekend ? 1 : 0);
             json.WriteEndObject();
         }
 
@@ -181,41 +156,71 @@ internal sealed class PayloadWriter : IDisposable
     public void Weather(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        json.WriteString("weatherSituationYesterday", Skies[(int)(station.Wander(nowMs - 86_400_000, 1, 86_400_000) * 4.99)]);
-        json.WriteString("seasonTomorrow", Seasons[station.LocalTime(nowMs + 86_400_000).Month % 12 / 3]);
-        json.WriteString("weatherSituationTomorrow", Skies[(int)(station.Wander(nowMs + 86_400_000, 1, 86_400_000) * 4.99)]);
+        json.WriteString("weatherSituationYesterday"u8, Skies[(int)(station.Wander(nowMs - 86_400_000, 1, 86_400_000) * 4.99)]);
+        json.WriteString("seasonTomorrow"u8, Seasons[station.LocalTime(nowMs + 86_400_000).Month % 12 / 3]);
+        json.WriteString("weatherSituationTomorrow"u8, Skies[(int)(station.Wander(nowMs + 86_400_000, 1, 86_400_000) * 4.99)]);
         // Not every weather service tells of irradiance; where it does, a day ahead.
         if (station.Index % 5 != 3)
         {
             var last = nowMs / 3_600_000 + 24;
-            Hours("directIrradiance", last, hour => station.Sun(hour).Direct);
-            Hours("diffuseIrradiance", last, hour => station.Sun(hour).Diffuse);
-            Time("irradianceTime", station.LocalTime(last * 3_600_000));
+            Hours("directIrradiance"u8, last, hour => station.Sun(hour).Direct);
+            Hours("diffuseIrradiance"u8, last, hour => station.Sun(hour).Diffuse);
+            json.WriteTime("irradianceTime"u8, station.LocalTime(last * 3_600_000));
         }
 
         json.WriteEndObject();
     }
 
+    /// <summary>What a station says of a device, in a record of its own.</summary>
+    /// <param name="choice">Decides which one, where there are several.</param>
+    public void Device(string topic, SimulatedStation station, int choice, long nowMs)
+    {
+        switch (topic)
+        {
+            case ScheduleTopics.HostDcdc:
+                Dcdc(station, choice % station.Hosts.Count, nowMs);
+                break;
+            case ScheduleTopics.HostAcdc:
+                Acdc(station, choice % station.Hosts.Count, nowMs);
+                break;
+            case ScheduleTopics.Storage:
+                Storage(station, choice % station.Storages.Count, nowMs);
+                break;
+            case ScheduleTopics.Gun:
+                Gun(station, nowMs);
+                break;
+            case ScheduleTopics.Meter:
+                Meter(station, nowMs);
+                break;
+            case ScheduleTopics.Error:
+                Error(station, nowMs);
+                break;
+            default:
+                Pv(station, nowMs);
+                break;
+        }
+    }
+
     public void Meter(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        json.WriteString("meterId", station.MeterId);
-        json.WriteNumber("meterPower", Math.Round(station.InstalledKw * station.UsualLoad(nowMs) * (0.7 + 0.6 * station.Wander(nowMs, 2)), 1));
-        json.WriteNumber("rmeterLimitPower", station.GridCapacityKw);
+        json.WriteString("meterId"u8, station.MeterId);
+        json.WriteNumber("meterPower"u8, station.Shown(station.InstalledKw * station.UsualLoad(nowMs) * (0.7 + 0.6 * station.Wander(nowMs, 2))));
+        json.WriteNumber("rmeterLimitPower"u8, (long)station.GridCapacityKw);
         json.WriteEndObject();
     }
 
     public void Gun(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        Time(SendTime, station.LocalTime(nowMs));
-        json.WriteStartArray(GunNo);
-        foreach (var gun in station.Guns) json.WriteStringValue(gun.Number);
+        json.WriteTime("sendTime"u8, station.LocalTime(nowMs));
+        json.WriteStartArray("gunNo"u8);
+        for (var gun = 0; gun < station.Guns.Count; gun++) json.WriteStringValue(station.Guns[gun].Number);
         json.WriteEndArray();
-        json.WriteStartArray(HostCode);
+        json.WriteStartArray("hostCode"u8);
         foreach (var gun in station.Guns) json.WriteStringValue(gun.Host);
         json.WriteEndArray();
-        json.WriteStartArray("status");
+        json.WriteStartArray("status"u8);
         foreach (var gun in station.Guns)
             json.WriteStringValue(gun.Session is not null ? "charging" : station.Wander(nowMs, 20 + gun.Index, 60_000) > 0.93 ? "fault" : "idle");
         json.WriteEndArray();
@@ -225,15 +230,15 @@ internal sealed class PayloadWriter : IDisposable
     public void Error(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        Errors("hostError", 10);
-        Errors("acError", 11);
-        Errors("dcError", 12);
-        Errors("terminalError", 13);
+        Errors("hostError"u8, 10);
+        Errors("acError"u8, 11);
+        Errors("dcError"u8, 12);
+        Errors("terminalError"u8, 13);
         // Not every station has the newer member.
-        if (station.Index % 5 != 0) Errors("storageError", 14);
+        if (station.Index % 5 != 0) Errors("storageError"u8, 14);
         json.WriteEndObject();
 
-        void Errors(string name, int channel)
+        void Errors(ReadOnlySpan<byte> name, int channel)
         {
             json.WriteStartArray(name);
             var value = station.Wander(nowMs, channel, 30_000);
@@ -245,29 +250,26 @@ internal sealed class PayloadWriter : IDisposable
     public void Dcdc(SimulatedStation station, int host, long nowMs)
     {
         var load = station.UsualLoad(nowMs);
+        Span<double> powers = stackalloc double[station.ModulesPerHost];
+        for (var module = 0; module < powers.Length; module++)
+            powers[module] = station.Shown(Math.Clamp(load * 1.6 - station.Wander(nowMs, 100 + host * 16 + module) * 0.8, 0, 1) * 40);
         BeginItem(station);
-        json.WriteString(HostCode, station.Hosts[host]);
-        json.WriteStartArray(DcWorkStatus);
-        for (var module = 0; module < station.ModulesPerHost; module++) json.WriteStringValue(Power(module) > 0 ? "01" : "00");
+        json.WriteString("hostCode"u8, station.Hosts[host]);
+        json.WriteStartArray("dcWorkStatus"u8);
+        foreach (var power in powers) json.WriteStringValue(power > 0 ? "01" : "00");
         json.WriteEndArray();
-        json.WriteStartArray(DcdcPower);
-        for (var module = 0; module < station.ModulesPerHost; module++) json.WriteNumberValue(Power(module));
+        json.WriteStartArray("dcdcPower"u8);
+        foreach (var power in powers) json.WriteNumberValue(power);
         json.WriteEndArray();
         json.WriteEndObject();
-
-        double Power(int module)
-        {
-            var share = load * 1.6 - station.Wander(nowMs, 100 + host * 16 + module) * 0.8;
-            return share <= 0 ? 0 : Math.Round(Math.Min(1, share) * 40, 1);
-        }
     }
 
     public void Acdc(SimulatedStation station, int host, long nowMs)
     {
         BeginItem(station);
-        json.WriteString(HostCode, station.Hosts[host]);
-        json.WriteNumber("acPower",
-            Math.Round(station.InstalledKw / station.Hosts.Count * station.UsualLoad(nowMs) * (0.8 + 0.4 * station.Wander(nowMs, 80 + host)), 1));
+        json.WriteString("hostCode"u8, station.Hosts[host]);
+        json.WriteNumber("acPower"u8,
+            station.Shown(station.InstalledKw / station.Hosts.Count * station.UsualLoad(nowMs) * (0.8 + 0.4 * station.Wander(nowMs, 80 + host))));
         json.WriteEndObject();
     }
 
@@ -278,14 +280,14 @@ internal sealed class PayloadWriter : IDisposable
         var power = hour < 7 ? -30 : hour is >= 17 and < 22 ? 45 : 0;
         var soc = hour < 7 ? 20 + hour * 10 : hour < 17 ? 90 : Math.Max(15, 90 - (hour - 16) * 13);
         BeginItem(station);
-        json.WriteString("storageCode", station.Storages[storage]);
-        json.WriteString(HostCode, station.Hosts[storage % station.Hosts.Count]);
-        json.WriteNumber("batteryGroupElectric", Math.Round(power / 0.72 + station.Wander(nowMs, 60 + storage), 1));
-        json.WriteNumber("batteryGroupOutPower", power);
-        json.WriteNumber("batteryGroupSoc", soc);
-        json.WriteNumber("batteryGroupSoh", 97 - station.Index % 9);
-        json.WriteNumber("maxTemperature", Math.Round(28 + 12 * station.Wander(nowMs, 64 + storage, 60_000), 1));
-        json.WriteNumber("minTemperature", Math.Round(18 + 8 * station.Wander(nowMs, 68 + storage, 60_000), 1));
+        json.WriteString("storageCode"u8, station.Storages[storage]);
+        json.WriteString("hostCode"u8, station.Hosts[storage % station.Hosts.Count]);
+        json.WriteNumber("batteryGroupElectric"u8, station.Shown(power / 0.72 + station.Wander(nowMs, 60 + storage)));
+        json.WriteNumber("batteryGroupOutPower"u8, power);
+        json.WriteNumber("batteryGroupSoc"u8, soc);
+        json.WriteNumber("batteryGroupSoh"u8, 97 - station.Index % 9);
+        json.WriteNumber("maxTemperature"u8, station.Shown(28 + 12 * station.Wander(nowMs, 64 + storage, 60_000)));
+        json.WriteNumber("minTemperature"u8, station.Shown(18 + 8 * station.Wander(nowMs, 68 + storage, 60_000)));
         json.WriteEndObject();
     }
 
@@ -293,14 +295,14 @@ internal sealed class PayloadWriter : IDisposable
     public void Pv(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        json.WriteString("pvId", "PV1");
-        Hours("pvPreDcPower", nowMs / 3_600_000, station.PvPower);
-        Time(SendTime, station.LocalTime(nowMs / 3_600_000 * 3_600_000));
+        json.WriteString("pvId"u8, "PV1");
+        Hours("pvPreDcPower"u8, nowMs / 3_600_000, station.PvPower);
+        json.WriteTime("sendTime"u8, station.LocalTime(nowMs / 3_600_000 * 3_600_000));
         json.WriteEndObject();
     }
 
     // A week of hours, the last one of them at the end.
-    private void Hours(string name, long last, Func<long, double> value)
+    private void Hours(ReadOnlySpan<byte> name, long last, Func<long, double> value)
     {
         json.WriteStartArray(name);
         for (var hour = last - 167; hour <= last; hour++) json.WriteNumberValue(value(hour));
@@ -311,17 +313,22 @@ internal sealed class PayloadWriter : IDisposable
     {
         var level = 1 + station.Index % 7 * 0.03;
         BeginItem(station);
-        json.WriteString("dialNo", "2100");
-        json.WriteString(HostCode, station.Hosts[0]);
-        json.WriteNumber("lossRate", 1);
-        Time(SendTime, station.LocalTime(nowMs));
-        json.WriteString("startTime", "00:00");
-        json.WriteString("endTime", "24:00");
-        Fee("ebb", 0.32, 0.30);
-        Fee("flat", 0.66, 0.40);
-        Fee("peak", 1.08, 0.55);
-        Fee("sharp", 1.32, 0.60);
-        Fee("other", 0, 0);
+        json.WriteString("dialNo"u8, "2100");
+        json.WriteString("hostCode"u8, station.Hosts[0]);
+        json.WriteNumber("lossRate"u8, 1);
+        json.WriteTime("sendTime"u8, station.LocalTime(nowMs));
+        json.WriteString("startTime"u8, "00:00");
+        json.WriteString("endTime"u8, "24:00");
+        json.WriteNumber("ebbElectricFee"u8, Math.Round(0.32 * level, 4));
+        json.WriteNumber("ebbServerFee"u8, 0.30);
+        json.WriteNumber("flatElectricFee"u8, Math.Round(0.66 * level, 4));
+        json.WriteNumber("flatServerFee"u8, 0.40);
+        json.WriteNumber("peakElectricFee"u8, Math.Round(1.08 * level, 4));
+        json.WriteNumber("peakServerFee"u8, 0.55);
+        json.WriteNumber("sharpElectricFee"u8, Math.Round(1.32 * level, 4));
+        json.WriteNumber("sharpServerFee"u8, 0.60);
+        json.WriteNumber("otherElectricFee"u8, 0);
+        json.WriteNumber("otherServerFee"u8, 0);
         for (var position = 0; position < FeeNo.Length; position++)
         {
             // Some stations leave positions out: they must stay holes, and shift nothing.
@@ -330,12 +337,6 @@ internal sealed class PayloadWriter : IDisposable
         }
 
         json.WriteEndObject();
-
-        void Fee(string kind, double electric, double server)
-        {
-            json.WriteNumber(kind + "ElectricFee", Math.Round(electric * level, 4));
-            json.WriteNumber(kind + "ServerFee", server);
-        }
     }
 
     /// <summary>How many days <see cref="PastOrders"/> tells of, with one order each.</summary>
@@ -358,44 +359,30 @@ internal sealed class PayloadWriter : IDisposable
     /// <summary>The state of one car: the members that the reference's orders show, and what chargers add to them.</summary>
     public void Order(SimulatedGun gun, ChargingSession session, double soc, bool ended, long nowMs)
     {
-        var power = ended ? 0 : Math.Round(session.PowerAt(soc) * (0.97 + 0.03 * gun.Station.Wander(nowMs, 40 + gun.Index)), 1);
-        var voltage = Math.Round(330 + soc * 1.1, 1);
+        var power = gun.Station.Shown(ended ? 0 : session.PowerAt(soc) * (0.97 + 0.03 * gun.Station.Wander(nowMs, 40 + gun.Index)));
+        var voltage = gun.Station.Shown(330 + soc * 1.1);
         BeginItem(gun.Station);
-        json.WriteString(HostCode, gun.Host);
-        json.WriteString("transactionSerialNo", session.Serial);
-        json.WriteString(GunNo, gun.Number);
-        json.WriteNumber("beginSOC", session.BeginSoc);
-        json.WriteNumber("soc", Math.Round(soc, 1));
-        json.WriteNumber("outputPower", power);
-        json.WriteNumber("outputVoltage", voltage);
-        json.WriteNumber("outputCurrent", Math.Round(power * 1000 / voltage, 1));
-        json.WriteNumber("batteryNominalTotalCapacity", session.BatteryKwh);
-        json.WriteNumber("chargedEnergy", Math.Round((soc - session.BeginSoc) / 100 * session.BatteryKwh, 2));
-        Time("startChargeTime", gun.Station.LocalTime(session.StartMs));
-        if (ended) Time("endChargeTime", gun.Station.LocalTime(nowMs));
-        else json.WriteString("endChargeTime", NotEnded);
-        Time(SendTime, gun.Station.LocalTime(nowMs));
+        json.WriteString("hostCode"u8, gun.Host);
+        json.WriteString("transactionSerialNo"u8, session.Serial);
+        json.WriteString("gunNo"u8, gun.Number);
+        json.WriteNumber("beginSOC"u8, session.BeginSoc);
+        json.WriteNumber("soc"u8, gun.Station.Shown(soc));
+        json.WriteNumber("outputPower"u8, power);
+        json.WriteNumber("outputVoltage"u8, voltage);
+        json.WriteNumber("outputCurrent"u8, gun.Station.Shown(power * 1000 / voltage));
+        json.WriteNumber("batteryNominalTotalCapacity"u8, session.BatteryKwh);
+        json.WriteNumber("chargedEnergy"u8, Math.Round((soc - session.BeginSoc) / 100 * session.BatteryKwh, 2));
+        json.WriteTime("startChargeTime"u8, gun.Station.LocalTime(session.StartMs));
+        if (ended) json.WriteTime("endChargeTime"u8, gun.Station.LocalTime(nowMs));
+        else json.WriteString("endChargeTime"u8, NotEnded);
+        json.WriteTime("sendTime"u8, gun.Station.LocalTime(nowMs));
         json.WriteEndObject();
     }
 
     private void BeginItem(SimulatedStation station)
     {
         json.WriteStartObject();
-        if (station.IntegerId != 0) json.WriteNumber(StationId, station.IntegerId);
-        else json.WriteString(StationId, station.Id);
-    }
-
-    private void Time(JsonEncodedText name, DateTime time)
-    {
-        Span<byte> text = stackalloc byte[19];
-        time.TryFormat(text, out _, "yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
-        json.WriteString(name, text);
-    }
-
-    private void Time(string name, DateTime time)
-    {
-        Span<byte> text = stackalloc byte[19];
-        time.TryFormat(text, out _, "yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
-        json.WriteString(name, text);
+        if (station.IntegerId != 0) json.WriteNumber("stationId"u8, station.IntegerId);
+        else json.WriteString("stationId"u8, station.Id);
     }
 }

@@ -44,6 +44,12 @@ internal sealed record ChargingSession(string Serial, long StartMs, double Begin
 /// <summary>What a station mostly is; it decides when its cars come.</summary>
 internal enum StationCharacter { City, Residential, Highway }
 
+/// <summary>What a station is built of, where that is not left to chance.</summary>
+/// <param name="HostPrefix">What codes of hosts begin with.</param>
+/// <param name="Decimals">Of what its devices measure.</param>
+/// <param name="Load">Share of the installed power that is usual, by day and by night.</param>
+internal sealed record StationPlan(int Hosts, string HostPrefix, int ModulesPerHost, int Guns, int Storages, int Decimals, double Load);
+
 /// <summary>
 /// One station: what it is built of, and its load as a function of time. Past hours are a pure function of the seed, so
 /// every push of the history tells the same story.
@@ -60,12 +66,14 @@ internal sealed class SimulatedStation
     private static readonly double[] Highway =
         [.14, .11, .10, .10, .12, .16, .24, .34, .46, .58, .66, .72, .70, .66, .64, .62, .60, .56, .50, .42, .34, .28, .22, .18];
 
-    private readonly ulong seed;
     private readonly LocalClock timeZone;
+    private readonly StationPlan? plan;
+    private ulong seed;
 
-    public SimulatedStation(FleetOptions options, int index, Random random)
+    public SimulatedStation(FleetOptions options, int index, Random random, StationPlan? plan = null)
     {
         Index = index;
+        this.plan = plan;
         timeZone = options.TimeZone;
         seed = Noise.Mix((ulong)options.Seed * 0x9e3779b97f4a7c15 + (ulong)index);
         // Ids as platforms have them: many 19-digit integers (written as JSON numbers), short integers, text, and text
@@ -81,13 +89,14 @@ internal sealed class SimulatedStation
         Alone = Expectation.Of(Id);
 
         Character = (StationCharacter)(index % 3);
-        var hostCount = 1 + random.Next(2);
-        Hosts = [.. Enumerable.Range(1, hostCount).Select(host => string.Create(CultureInfo.InvariantCulture, $"H{host}"))];
-        ModulesPerHost = 3 + random.Next(4);
-        var gunCount = hostCount * (1 + random.Next(3)) + random.Next(2);
+        var hostCount = plan?.Hosts ?? 1 + random.Next(2);
+        Hosts = [.. Enumerable.Range(1, hostCount).Select(host => string.Create(CultureInfo.InvariantCulture, $"{plan?.HostPrefix ?? "H"}{host}"))];
+        ModulesPerHost = plan?.ModulesPerHost ?? 3 + random.Next(4);
+        var gunCount = plan?.Guns ?? hostCount * (1 + random.Next(3)) + random.Next(2);
         Guns = [.. Enumerable.Range(0, gunCount).Select(gun => new SimulatedGun(this, gun, Hosts[gun % hostCount], 60 + 30 * random.Next(4)))];
         InstalledKw = Guns.Sum(gun => gun.RatedKw);
-        Storages = [.. Enumerable.Range(1, 1 + random.Next(2)).Select(storage => string.Create(CultureInfo.InvariantCulture, $"B{storage}"))];
+        var storageCount = plan?.Storages ?? 1 + random.Next(2);
+        Storages = [.. Enumerable.Range(1, storageCount).Select(storage => string.Create(CultureInfo.InvariantCulture, $"B{storage}"))];
         PvKw = 20 + random.Next(80);
         Longitude = Math.Round(113.8 + random.NextDouble() * 0.7, 6);
         Latitude = Math.Round(22.45 + random.NextDouble() * 0.4, 6);
@@ -102,7 +111,7 @@ internal sealed class SimulatedStation
     }
 
     public int Index { get; }
-    public string Id { get; }
+    public string Id { get; private set; }
 
     /// <summary>The id as the JSON number that this station writes; 0 where it writes text.</summary>
     public long IntegerId { get; }
@@ -135,11 +144,15 @@ internal sealed class SimulatedStation
 
     public const int LagMsMax = 6_000;
 
+    /// <summary>From here on it is another station, built alike: for who speaks of a million, and has no room for them.</summary>
+    public void Become(string id, ulong newSeed) => (Id, seed) = (id, newSeed);
+
     public bool TalksAt(long nowMs) => !IsSilent && nowMs >= TalksFromMs && nowMs < SilentFromMs;
 
     /// <summary>Share of the installed power that is usual at this time: by hour of the day and day of the week.</summary>
     public double UsualLoad(long nowMs)
     {
+        if (plan is not null) return plan.Load;
         var local = LocalTime(nowMs);
         var table = Character switch { StationCharacter.City => City, StationCharacter.Residential => Residential, _ => Highway };
         var between = local.Minute / 60.0;
@@ -148,15 +161,18 @@ internal sealed class SimulatedStation
         return isWeekend ? daily * (Character == StationCharacter.Highway ? 1.25 : 0.8) : daily;
     }
 
-    /// <summary>Average and peak power of a gun in one hour since 1970, kW with one decimal.</summary>
+    /// <summary>A value as its devices show it.</summary>
+    public double Shown(double value) => Math.Round(value, plan?.Decimals ?? 1);
+
+    /// <summary>Average and peak power of a gun in one hour since 1970, kW.</summary>
     public (double Average, double Peak) HourOfGun(int gun, long hour, double usualLoad)
     {
         var noise = Noise.At(seed, (ulong)hour * 64 + (ulong)gun);
         var share = usualLoad * (0.35 + 1.3 * noise);
         if (share < 0.06) return (0, 0);
         var rated = Guns[gun].RatedKw;
-        var average = Math.Round(Math.Min(0.95, share) * rated, 1);
-        return (average, Math.Round(Math.Min(rated, average * (1.15 + 0.6 * (1 - noise)) + 3), 1));
+        var average = Shown(Math.Min(0.95, share) * rated);
+        return (average, Shown(Math.Min(rated, average * (1.15 + 0.6 * (1 - noise)) + 3)));
     }
 
     /// <summary>A value of this station that wanders from 0 to 1 with time; each <paramref name="channel"/> on its own.</summary>

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tool.Demo;
 /// of every station what the modules need, then the records flow at the rate asked for, with a bad one now and then.
 /// Not safe for concurrent use.
 /// </summary>
-internal sealed class StationFleet : IDisposable
+internal sealed class StationFleet
 {
     // Of a thousand records; what remains to a thousand comes on the fleet's own schedule.
     private static readonly (string Topic, int Share)[] Mix =
@@ -96,8 +96,6 @@ internal sealed class StationFleet : IDisposable
             yield return record;
         }
     }
-
-    public void Dispose() => payloads.Dispose();
 
     private sealed record ScheduledRecord(long PeriodMs, Func<long, DemoRecord?> Make);
 
@@ -248,35 +246,14 @@ internal sealed class StationFleet : IDisposable
     {
         // A device is chosen by noise, so that every one of a station reports.
         var choice = random.Next(1 << 20);
-        switch (topic)
+        if (topic == ScheduleTopics.Pv && pvRecords++ % 4 == 3)
         {
-            case ScheduleTopics.HostDcdc:
-                payloads.Dcdc(station, choice % station.Hosts.Count, dueMs);
-                break;
-            case ScheduleTopics.HostAcdc:
-                payloads.Acdc(station, choice % station.Hosts.Count, dueMs);
-                break;
-            case ScheduleTopics.Storage:
-                payloads.Storage(station, choice % station.Storages.Count, dueMs);
-                break;
-            case ScheduleTopics.Gun:
-                payloads.Gun(station, dueMs);
-                break;
-            case ScheduleTopics.Meter:
-                payloads.Meter(station, dueMs);
-                break;
-            case ScheduleTopics.Error:
-                payloads.Error(station, dueMs);
-                break;
-            case ScheduleTopics.Pv when pvRecords++ % 4 == 3:
-                // The newer form: a gateway tells of several stations in one record.
-                var group = stations.Skip(station.Index).Take(options.StationsPerList).Where(one => one.TalksAt(dueMs)).ToArray();
-                return new DemoRecord(topic, null, dueMs, payloads.List(group, dueMs, "photovoltaicMessage", payloads.Pv), OneItemEach(group, 1));
-            default:
-                payloads.Pv(station, dueMs);
-                break;
+            // The newer form: a gateway tells of several stations in one record.
+            var group = stations.Skip(station.Index).Take(options.StationsPerList).Where(one => one.TalksAt(dueMs)).ToArray();
+            return new DemoRecord(topic, null, dueMs, payloads.List(group, dueMs, "photovoltaicMessage", payloads.Pv), OneItemEach(group, 1));
         }
 
+        payloads.Device(topic, station, choice, dueMs);
         return new DemoRecord(topic, station.Id, Timestamp(station, dueMs), payloads.Take(), station.Alone);
     }
 

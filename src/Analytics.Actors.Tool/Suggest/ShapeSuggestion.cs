@@ -150,6 +150,9 @@ internal sealed partial class ShapeSuggestion(
         var single = Numbers.Any() ? $",\n  \"rowSeries\": {Declaration.List(Numbers.Select(member => member.Path))}" : "";
         var sizes = series.Concat(Numbers).Select(member => $"{MemberWords.Last(member.Path)} {FieldList.Remark(member, form.Items.Count)}{Missing(member)}");
         declaration.Set("shape", $"{{\n  \"kind\": \"grid\", {inside}{single}\n}}", $"{string.Join("; ", sizes)}{doubt}");
+        var others = members.Except([form.Station!, time!, .. series, .. Numbers]).Select(member => member.Path)
+            .Where(path => !inside.Contains(Declaration.Text(path), StringComparison.Ordinal)).ToList();
+        if (others.Count > 0) declaration.Remark($"Rows of numbers, without {string.Join(", ", others)}: a window without \"period\" and \"shape\" has all.");
     }
 
     // Protobuf leaves out zeros.

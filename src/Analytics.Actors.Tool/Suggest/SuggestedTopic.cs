@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -25,9 +26,10 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
         var declaration = TopicSuggestion.Of(topic, sample, clock);
         // What counts for all stations calls no module, and has no window of one.
         var pipeline = Pipeline(declaration.Write(Indent), topic, clock, hasWindows: !declaration.Has("scope"));
-        declaration.Remark(Use(pipeline.Topics[topic], sample));
         var last = new LastInputs();
-        TraceFile.Run(pipeline, new Dictionary<string, IModule> { [Module] = last }, topic, Newest(sample.Records, topic), TextWriter.Null, settleMs: 60_000);
+        using var letters = new DeadLetters();
+        TraceFile.Run(pipeline, new Dictionary<string, IModule> { [Module] = last }, topic, Newest(sample.Records, topic), letters, settleMs: 60_000);
+        declaration.Remark(Use(pipeline.Topics[topic], sample, letters.OfRecords));
         return new SuggestedTopic(declaration.Write(Indent), [.. last.ByStation.Values.Take(StationsMost)]);
     }
 
@@ -54,16 +56,18 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
     }
 
     // How many records can be used so, and why the others cannot.
-    private static string Use(TopicConfiguration topic, Sample sample)
+    private static string Use(TopicConfiguration topic, Sample sample, ILookup<int, string> letters)
     {
         var split = new SplitRecord();
         var rejected = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var usable = 0;
-        foreach (var record in sample.Records)
+        for (var at = 0; at < sample.Records.Count; at++)
         {
-            RecordSplitter.Split(topic, record.Value, split, key: record.Key);
-            if (split.Parts.Count > 0) usable++;
-            foreach (var reason in split.Rejected.Select(item => item.Reason.Code).Distinct()) rejected[reason] = rejected.GetValueOrDefault(reason) + 1;
+            RecordSplitter.Split(topic, sample.Records[at].Value, split, key: sample.Records[at].Key);
+            // Those of the record itself, and those that its window refuses.
+            if (split.Parts.Count > 0 && letters[at].Count() - split.Rejected.Count < split.Items.Count) usable++;
+            foreach (var reason in split.Rejected.Select(item => item.Reason.Code).Union(letters[at]))
+                rejected[reason] = rejected.GetValueOrDefault(reason) + 1;
         }
 
         return string.Create(CultureInfo.InvariantCulture, $"{usable:#,0} of {sample.Records.Count:#,0} records can be used")
@@ -74,7 +78,26 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
     {
         var (from, bytes) = (records.Count, 0L);
         while (from > 0 && (bytes += records[from - 1].Value?.Length ?? 0) < TriedBytesMost) from--;
-        return [.. records.Skip(from).Select(record => record with { Topic = topic })];
+        return [.. records.Index().Skip(from).Select(record => record.Item with { Topic = topic, Partition = 0, Offset = record.Index })];
+    }
+
+    /// <summary>Of all that a trace tells the reasons of dead letters, by the record's offset.</summary>
+    private sealed class DeadLetters : StringWriter
+    {
+        private readonly List<(int Record, string Reason)> letters = [];
+
+        public ILookup<int, string> OfRecords => letters.ToLookup(letter => letter.Record, letter => letter.Reason);
+
+        public override void Write(string? value)
+        {
+            if (value?.StartsWith("""{"event":"dead-letter",""", StringComparison.Ordinal) != true) return;
+            var letter = JsonNode.Parse(value)!;
+            letters.Add(((int)letter["offset"]!, (string)letter["reason"]!));
+        }
+
+        public override void Write(char value)
+        {
+        }
     }
 
     private sealed class LastInputs : SynchronousModule

@@ -53,9 +53,14 @@ internal sealed class TopicSuggestion
 
     private void DeclareGlobal()
     {
+        var lists = form.Members.Where(member => member.ObjectLists > 0 && !member.Path.Contains('.', StringComparison.Ordinal))
+            .Select(member => Declaration.Text(member.Path)).ToList();
         declaration.Set("scope", "\"global\"", PerhapsByKey is { } keys ? $"not sure: no member names a station{keys}"
+            : form.Envelope[0].Member is null && lists.Count > 0
+            ? $"not sure: no member names a station; if what {string.Join(" or ", lists)} lists does, that is the \"envelope\", "
+                + "and its path there the \"station\""
             : "no member names a station, so it counts for all of them");
-        var fields = Fields(form.Members.Where(member => member.ObjectLists == 0));
+        var fields = Fields(form.Members);
         if (form.Envelope[0].Member is { } list)
             declaration.Set("shape", $"{{ \"kind\": \"columns\", \"list\": {Declaration.Text(list)} }}", "a list per field");
         if (fields is not null) declaration.Set("fields", fields);

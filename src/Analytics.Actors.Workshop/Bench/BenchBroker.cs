@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
@@ -10,28 +11,34 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class BenchBroker : IAsyncDisposable
 {
-    public const int Partitions = 64;
-
     private readonly IBenchTopics topics;
     private readonly Dictionary<string, string> names = new(StringComparer.Ordinal);
 
-    private BenchBroker(IBenchTopics topics, bool isEmbedded)
+    private BenchBroker(IBenchTopics topics, bool isEmbedded, int partitions)
     {
         this.topics = topics;
+        Partitions = partitions;
         Raw = new RawLoop(Kafka.BootstrapServers, isEmbedded);
     }
 
     public KafkaClientOptions Kafka => topics.Kafka;
+
+    /// <summary>Of each topic, and as many shards.</summary>
+    public int Partitions { get; }
 
     public RawLoop Raw { get; }
 
     /// <summary>The first part of the names of nodes' groups.</summary>
     public string Groups => topics.Groups;
 
-    public static async Task<BenchBroker> StartAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation) =>
+    public static async Task<BenchBroker> StartAsync(
+        BenchOptions options, IBenchProgress progress, CancellationToken cancellation, int partitions = 64) =>
         options.BootstrapServers is { } servers
-        ? new BenchBroker(new TopicsAtBrokers(servers, progress.Say), isEmbedded: false)
-        : new BenchBroker(await EmbeddedTopics.StartAsync(cancellation).ConfigureAwait(false), isEmbedded: true);
+        ? new BenchBroker(new TopicsAtBrokers(servers, progress.Say), isEmbedded: false, partitions)
+        : new BenchBroker(await EmbeddedTopics.StartAsync(cancellation).ConfigureAwait(false), isEmbedded: true, partitions);
+
+    /// <summary>Where a key's records are: with its shard, as the topics have as many partitions as there are shards.</summary>
+    public int PartitionOf(ReadOnlySpan<byte> key) => Murmur2.Partition(key, Partitions);
 
     /// <summary>Makes a topic.</summary>
     public async Task<IReadOnlyList<TopicPartition>> AddTopicAsync(string topic, CancellationToken cancellation)
@@ -59,7 +66,7 @@ internal sealed class BenchBroker : IAsyncDisposable
     {
         Dictionary<string, IReadOnlyList<TopicPartition>> partitions = [];
         foreach (var topic in workload.Topics) partitions[topic] = await AddTopicAsync(topic, cancellation).ConfigureAwait(false);
-        var log = new BenchLog([.. partitions.Values.SelectMany(list => list)], topics.NameOf);
+        var log = new BenchLog([.. partitions.Values.SelectMany(list => list)], record => new(topics.NameOf(record.Topic), PartitionOf(record.Key)));
         using (var feed = new BenchFeed(Kafka, ("linger.ms", "200"), ("batch.size", "200000")))
         {
             for (var number = 0L; number < records; number++)

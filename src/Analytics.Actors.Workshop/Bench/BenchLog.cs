@@ -1,14 +1,13 @@
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>What a log holds: how many records, and what shards must have applied when they have read all of it.</summary>
-/// <param name="nameOf">What a workload's topic is called at the broker; null: the same.</param>
-internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<string, string>? nameOf = null)
+/// <param name="placeOf">Where a record goes.</param>
+internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<WorkloadRecord, TopicPartition> placeOf)
 {
     private readonly Dictionary<TopicPartition, Witness> witnesses = [];
     private readonly Dictionary<TopicPartition, long> ends = [];
@@ -20,14 +19,11 @@ internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<st
     /// <summary>Records that say something of a station.</summary>
     public long Parts { get; private set; }
 
-    /// <summary>Where a key's records are: with its shard, as the topics have as many partitions as there are shards.</summary>
-    public static int PartitionOf(ReadOnlySpan<byte> key) => Murmur2.Partition(key, BenchBroker.Partitions);
-
     /// <summary>Takes the next record into account; its partition.</summary>
     /// <param name="hasPart">It says something of a station.</param>
     public TopicPartition Add(WorkloadRecord record, bool hasPart = true)
     {
-        var partition = new TopicPartition(nameOf?.Invoke(record.Topic) ?? record.Topic, PartitionOf(record.Key));
+        var partition = placeOf(record);
         ref var end = ref CollectionsMarshal.GetValueRefOrAddDefault(ends, partition, out _);
         var place = new Place(end++, 0, 0);
         Records++;

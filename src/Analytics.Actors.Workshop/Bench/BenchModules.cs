@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench;

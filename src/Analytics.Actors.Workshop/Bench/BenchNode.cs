@@ -1,10 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Demo;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -36,6 +35,9 @@ internal sealed partial class BenchNode : IAsyncDisposable
 
     public BenchProcess Process => process;
 
+    /// <summary>How many the last node has.</summary>
+    public int Shards { get; private set; }
+
     /// <summary>Where the node answers by gRPC.</summary>
     public Uri GrpcAddress { get; private set; } = new("http://127.0.0.1/");
 
@@ -59,7 +61,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
                 ["bootstrapServers"] = broker.Kafka.BootstrapServers,
                 ["consumer"] = new JsonObject(broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
             },
-            ["shards"] = BenchBroker.Partitions,
+            ["shards"] = Shards = broker.Partitions,
             ["store"] = new JsonObject { ["path"] = Path.Combine(own, "state.db") },
             ["http"] = new JsonObject { ["port"] = 0 },
             ["metrics"] = new JsonObject { ["port"] = 0 },
@@ -115,7 +117,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
     {
         var waited = Stopwatch.StartNew();
         static int Running(JsonNode? shards) => shards?.AsArray().Count(shard => (string?)shard!["phase"] == "running") ?? 0;
-        while (Running(await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false)) != BenchBroker.Partitions)
+        while (Running(await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false)) != Shards)
         {
             if (waited.Elapsed > Patience)
                 throw new BenchFailedException($"after {Patience.TotalSeconds:0} s the node does not run all shards; it wrote last: {process.LastWords}");
@@ -203,7 +205,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
 
     private static long Sum(JsonNode? counts) => counts!.AsObject().Sum(count => (long)count.Value!);
 
-    private static BenchProcess NewProcess() => BenchProcess.Start(BenchNodeVerb.Name, Verbs.UntilInputEnds);
+    private static BenchProcess NewProcess() => BenchProcess.Start(BenchNodeVerb.Name, OwnProgram.UntilInputEnds);
 
     [GeneratedRegex(@"http://[0-9.]+:[0-9]+/")]
     private static partial Regex ApiAddress();

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime;
 using Analytics.Actors.Tool.Cli;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -16,7 +17,7 @@ internal static class BenchNodeVerb
     public static Command Command()
     {
         // It always does; that it is said keeps Ctrl-C from it, as from every process that another one ends.
-        var input = new Option<bool>(Verbs.UntilInputEnds);
+        var input = new Option<bool>(OwnProgram.UntilInputEnds);
         var command = new Command(Name, "nodes under test, one after the other") { input };
         command.Hidden = true;
         command.SetAction((_, cancellation) => RunAsync(

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Tool.Demo;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Bench;
 

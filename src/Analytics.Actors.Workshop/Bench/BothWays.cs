@@ -26,7 +26,7 @@ internal sealed class BothWays
             var raw = await Runs.RawAsync(() => broker.Raw.Consume(log.Partitions, records, cancellation, uncounted)).ConfigureAwait(false);
             var ours = await read(pipeline(true)).ConfigureAwait(false);
             var rawHop = await Runs.RawAsync(
-                () => broker.Raw.ConsumeProduceConsume(log.Partitions, hop, key => BenchLog.PartitionOf(key), records, cancellation)).ConfigureAwait(false);
+                () => broker.Raw.ConsumeProduceConsume(log.Partitions, hop, key => broker.PartitionOf(key), records, cancellation)).ConfigureAwait(false);
             var routed = await read(pipeline(false)).ConfigureAwait(false);
             progress.Say(string.Create(CultureInfo.InvariantCulture,
                 $"{Runs.Label(run, options)}: raw {Runs.Rate(raw):#,0}/s, keyed {Runs.Rate(ours):#,0}/s after {ours.StartSeconds:0.0} s; "

@@ -70,7 +70,7 @@ internal sealed class IdleScenario : IBenchScenario
     private static async Task RunsAllAsync(BenchNode node, int stations, CancellationToken cancellation)
     {
         var waited = Stopwatch.StartNew();
-        for (var (counted, running) = (0L, 0); counted < stations || running < BenchBroker.Partitions;)
+        for (var (counted, running) = (0L, 0); counted < stations || running < node.Shards;)
         {
             if (waited.Elapsed > Patience) throw new BenchFailedException($"the node runs {running} shards with {counted} of {stations} stations");
             await Task.Delay(LookEvery, cancellation).ConfigureAwait(false);

@@ -14,11 +14,12 @@ namespace Analytics.Actors.Workshop.Bench;
 /// <remarks>
 /// An embedded broker looks through all batches that a partition holds for each one that it gives away, and an open load makes a batch of
 /// each record. So a broker's share grows with what it has taken, until it has no time left; a run is a few short spells, each with a new one.
+/// A real one is asked for each partition alone, so that records which come one by one to many partitions keep it busier than whoever is measured.
 /// </remarks>
 internal sealed class LatencyScenario : IBenchScenario
 {
     private const int WarmRecords = 1_000;
-    private const int DefaultRecords = 60_000, DefaultStations = 1_000;
+    private const int DefaultRecords = 60_000, DefaultStations = 1_000, EmbeddedPartitions = 64, Partitions = 8;
     private const double DefaultSeconds = 15, SpellSeconds = 5, SettleSeconds = 2, Share = 0.2, LeastPerSecond = 100, GoalMs = 250;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly (string Name, double Share)[] Quantiles = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999)];
@@ -135,7 +136,7 @@ internal sealed class LatencyScenario : IBenchScenario
             hops.Add(await broker.AddTopicAsync($"raw-{name}", cancellation).ConfigureAwait(false));
         }
 
-        using var chain = new BenchFeed(broker.Kafka);
+        using var chain = new BenchFeed(broker.Kafka, ("linger.ms", "5"));
         await chain.PrepareAsync(hops.Select(hop => hop[0].Topic)).ConfigureAwait(false);
         await using var stages = new Stages();
         for (var stage = 0; stage < hops.Count; stage++)
@@ -147,8 +148,8 @@ internal sealed class LatencyScenario : IBenchScenario
                 if (key is not { Length: > 0 }) return;
                 var origin = isFirst ? Key(partition, offset) : Encoding.UTF8.GetString(key);
                 if (next is null) arrivals.Arrived(origin, at);
-                else chain.Send(next[BenchLog.PartitionOf(Encoding.UTF8.GetBytes(origin))], Encoding.UTF8.GetBytes(origin), Passed);
-                if (isFirst) chain.Send(answers[BenchLog.PartitionOf(Encoding.UTF8.GetBytes(origin + ":"))], [], Passed);
+                else chain.Send(next[broker.PartitionOf(Encoding.UTF8.GetBytes(origin))], Encoding.UTF8.GetBytes(origin), Passed);
+                if (isFirst) chain.Send(answers[broker.PartitionOf(Encoding.UTF8.GetBytes(origin + ":"))], [], Passed);
             }, cancellation).ConfigureAwait(false));
         }
 
@@ -157,7 +158,7 @@ internal sealed class LatencyScenario : IBenchScenario
         (TopicPartition, WorkloadRecord) Next()
         {
             var record = workload.At(number++);
-            return (hops[0][BenchLog.PartitionOf(record.Key)], record);
+            return (hops[0][broker.PartitionOf(record.Key)], record);
         }
 
         static string Key(TopicPartition partition, long offset) => string.Create(CultureInfo.InvariantCulture, $"{partition.Partition}:{offset}");
@@ -180,7 +181,8 @@ internal sealed class LatencyScenario : IBenchScenario
             BenchNode node, bool isKeyed, int records, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
         {
             var workload = new ScaleWorkload(options.Stations ?? DefaultStations);
-            var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
+            var broker = await BenchBroker.StartAsync(
+                options, progress, cancellation, options.BootstrapServers is null ? EmbeddedPartitions : Partitions).ConfigureAwait(false);
             Watched? watched = null;
             try
             {

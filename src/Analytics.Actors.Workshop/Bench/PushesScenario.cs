@@ -5,7 +5,7 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// Hourly pushes of 69.6 KB out of Kafka into grids, keyed and not; each has an input assembled for a module that looks
+/// Hourly pushes of 69.7 KB out of Kafka into grids, keyed and not; each has an input assembled for a module that looks
 /// at its size, and an upload. Its limits are loops with nothing but the client library, over the same records.
 /// </summary>
 internal sealed class PushesScenario : IBenchScenario

@@ -1,11 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.Unicode;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench;
@@ -125,10 +124,16 @@ internal sealed class PythonScenario : IBenchScenario
         public override WorkloadRecord At(long number)
         {
             var station = (int)(number % Stations);
-            Text.Add("{\"stationId\":\""u8).Add(StationNumber(station)).Add("\",\"values\":["u8);
-            for (var value = 0; Text.Length < Bytes; value++) Text.Add(value == 0 ? ""u8 : ","u8).Decimal((long)(Draw(number, value + 1) % 99_000), 2);
-            Text.Add("]}"u8);
-            return new WorkloadRecord(Topic, Encoding.ASCII.GetBytes(StationId(station)), Options.StartMs + number, Text.Take());
+            Utf8.TryWrite(Text, CultureInfo.InvariantCulture, $$"""{"stationId":"{{StationNumber(station)}}","values":[0""", out var length);
+            for (var value = 1; length < Bytes; value++)
+            {
+                var drawn = new decimal((int)(Draw(number, value) % 99_000), 0, 0, false, 2);
+                Utf8.TryWrite(Text.AsSpan(length), CultureInfo.InvariantCulture, $",{drawn}", out var written);
+                length += written;
+            }
+
+            "]}"u8.CopyTo(Text.AsSpan(length));
+            return Record(Topic, StationId(station), Options.StartMs + number, Text[..(length + 2)]);
         }
 
         public override string Pipeline(bool keyed) =>

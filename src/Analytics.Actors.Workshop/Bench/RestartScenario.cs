@@ -68,10 +68,10 @@ internal sealed class RestartScenario : IBenchScenario
         HashSet<int> shards = [];
         using (var feed = new BenchFeed(broker.Kafka))
         {
-            for (var number = 0L; number < stations && shards.Count < BenchBroker.Partitions; number++)
+            for (var number = 0L; number < stations && shards.Count < broker.Partitions; number++)
             {
                 var record = workload.At(number);
-                if (!shards.Add(BenchLog.PartitionOf(record.Key))) continue;
+                if (!shards.Add(broker.PartitionOf(record.Key))) continue;
                 await feed.SendAsync(log.Add(record), record, null, cancellation).ConfigureAwait(false);
             }
 
@@ -85,7 +85,7 @@ internal sealed class RestartScenario : IBenchScenario
         await node.CheckAsync(log, cancellation).ConfigureAwait(false);
         var events = (await node.GetAsync("events?limit=1000", cancellation).ConfigureAwait(false))!.AsArray();
         var takeovers = events.Where(one => (string?)one!["kind"] == "takenOver" && one["duration_ms"] is not null)
-            .TakeLast(BenchBroker.Partitions).Select(one => (double)one!["duration_ms"]! / 1_000).ToList();
+            .TakeLast(broker.Partitions).Select(one => (double)one!["duration_ms"]! / 1_000).ToList();
         return new Run(first, all, takeovers.Count == 0 ? 0 : takeovers.Max());
     }
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Text;
+using System.Text.Unicode;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench;
@@ -72,8 +72,10 @@ internal sealed class ShuffleScenario : IBenchScenario
         {
             if (number >= Stations) return after.At(number - Stations);
             var station = (int)number;
-            Text.Add("{\"matches\":[{\"stationId\":\""u8).Add(StationNumber(station)).Add("\",\"number\":"u8).Add(number).Add(",\"output\":false}]}"u8);
-            return new WorkloadRecord(ShuffleWorkload.Topic, Encoding.ASCII.GetBytes(StationId(station)), Options.StartMs, Text.Take());
+            Utf8.TryWrite(
+                Text, CultureInfo.InvariantCulture,
+                $$"""{"matches":[{"stationId":"{{StationNumber(station)}}","number":{{number}},"output":false}]}""", out var length);
+            return Record(ShuffleWorkload.Topic, StationId(station), Options.StartMs, Text[..length]);
         }
     }
 }

@@ -1,9 +1,6 @@
 using System.Globalization;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Workshop.Replay;
 
@@ -23,30 +20,40 @@ internal static class BatteryEvaluation
 
     private const double Efficiency = 0.9, BatteryHours = 4, Lowest = 0.12, Highest = 0.40, Other = 0.25;
 
-    /// <param name="pipelineFile">Names the module's code.</param>
-    /// <param name="planned">Hears how much of the work is done, 0 to 1, from any thread.</param>
-    /// <exception cref="BadArgumentsException">The data, or the module, cannot be used.</exception>
-    public static async Task<BatteryReport> RunAsync(
-        string directory, string pipelineFile, IReadOnlyList<string>? stations, CancellationToken cancellation, Action<double>? planned = null)
+    public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
-        var data = MelbourneLoad.Read(directory, stations ?? MelbourneStations.Usable);
+        var data = MelbourneLoad.Read(request.Data, request.Melbourne);
         var batteries = new JsonObject(data.Stations.Select((id, station) =>
         {
             var mean = data.Load[station].AsSpan(0, data.FirstTestHour).ToArray().Average();
             return KeyValuePair.Create(id, (JsonNode?)new JsonObject { ["capacityKwh"] = BatteryHours * mean, ["powerKw"] = mean });
         }));
-        await using var planner = new StudiedModule(pipelineFile, ModuleName, new JsonObject { ["efficiency"] = Efficiency, ["batteries"] = batteries });
+        await using var planner = new StudiedModule(request.Pipeline, ModuleName, new JsonObject { ["efficiency"] = Efficiency, ["batteries"] = batteries });
         var hours = 0;
         var allHours = (double)data.Stations.Count * (data.Times.Count - data.FirstTestHour);
-        void Planned() => planned?.Invoke(Interlocked.Increment(ref hours) / allHours);
-        var results = await Task.WhenAll(Enumerable.Range(0, data.Stations.Count).Select(station => Task.Run(
+        void Planned() => request.Done(Interlocked.Increment(ref hours) / allHours);
+        var stations = await Task.WhenAll(Enumerable.Range(0, data.Stations.Count).Select(station => Task.Run(
             () => EvaluateAsync(planner, data, station, batteries[data.Stations[station]]!, Planned, cancellation), cancellation))).ConfigureAwait(false);
-        return new BatteryReport(data.Times[data.FirstTestHour], data.Times[^1], results);
+
+        var (without, byPlan, perfect) = (stations.Sum(one => one.Without), stations.Sum(one => one.ByPlan), stations.Sum(one => one.Perfect));
+        static double[] Figures(double without, double saving, double perfect) => [without - saving, saving, saving / perfect];
+        return new StudyTable(
+            ModuleName, $"""
+                what {stations.Length} stations pay and save with a plan each hour {data.TestTime}.
+                part: of what could be saved at most
+                """,
+            ["cost", "saving", "part"],
+            [
+                new(ModuleName, Figures(without, byPlan, perfect)), new("every load known before", Figures(without, perfect, perfect)),
+                new("no battery", Figures(without, 0, perfect)),
+            ],
+            [.. data.Stations.Zip(stations, (id, one) => new StudyRow(ModuleName, Figures(one.Without, one.ByPlan, one.Perfect), id))]);
     }
 
     internal static double Price(int hour) => hour is >= 23 or < 7 ? Lowest : hour is >= 17 and < 21 ? Highest : Other;
 
-    private static async Task<BatterySaving> EvaluateAsync(
+    // What the station's load costs, what the plans saved of it, and what could be saved at most.
+    private static async Task<(double Without, double ByPlan, double Perfect)> EvaluateAsync(
         StudiedModule planner, MelbourneLoad data, int station, JsonNode battery, Action planned, CancellationToken cancellation)
     {
         var (capacity, power) = (battery["capacityKwh"]!.GetValue<double>(), battery["powerKw"]!.GetValue<double>());
@@ -69,9 +76,7 @@ internal static class BatteryEvaluation
 
         const double Left = Lowest / Efficiency;
         var prices = data.Times.Skip(data.FirstTestHour).Select(time => Price(time.Hour)).ToArray();
-        return new BatterySaving(
-            data.Stations[station], without, without - cost + (stored * Left),
-            PerfectBattery.Saving(load.AsSpan(data.FirstTestHour), prices, capacity, power, Efficiency, Left));
+        return (without, without - cost + (stored * Left), PerfectBattery.Saving(load.AsSpan(data.FirstTestHour), prices, capacity, power, Efficiency, Left));
     }
 
     // What a station's windows hold when the hour begins.
@@ -95,55 +100,4 @@ internal static class BatteryEvaluation
         (fees["ebbElectricFee"], fees["peakElectricFee"], fees["flatElectricFee"]) = (Lowest, Highest, Other);
         return ColumnsFragment.OfJson("car_price", fees.ToJsonString());
     }
-}
-
-/// <summary>One station over the hours that count.</summary>
-/// <param name="WithoutBattery">What its load costs.</param>
-/// <param name="ByPlan">What the plans saved.</param>
-/// <param name="Perfect">What could be saved at most.</param>
-internal sealed record BatterySaving(string Station, double WithoutBattery, double ByPlan, double Perfect);
-
-/// <summary>The savings of all stations over the hours from <see cref="From"/> to <see cref="Last"/>.</summary>
-internal sealed record BatteryReport(DateTime From, DateTime Last, IReadOnlyList<BatterySaving> Stations) : IStudyReport
-{
-    public double WithoutBattery => Stations.Sum(station => station.WithoutBattery);
-    public double ByPlan => Stations.Sum(station => station.ByPlan);
-    public double Perfect => Stations.Sum(station => station.Perfect);
-
-    /// <summary>The part of the possible saving that the plans reached.</summary>
-    public double Part => ByPlan / Perfect;
-
-    public string ToText(bool perStation = false)
-    {
-        var text = new StringBuilder();
-        text.AppendLine(
-            CultureInfo.InvariantCulture,
-            $"{BatteryEvaluation.ModuleName}: {Stations.Count} stations, a plan each hour from {From:yyyy-MM-dd HH:mm} to {Last:yyyy-MM-dd HH:mm}");
-        text.AppendLine();
-        text.AppendLine(CultureInfo.InvariantCulture, $"{"",-22}{"cost",12}{"saving",12}{"part",8}");
-        foreach (var (name, saving) in ((string, double)[])[("without a battery", 0), ("by the plans", ByPlan), ("every load known", Perfect)])
-            text.AppendLine(CultureInfo.InvariantCulture, $"{name,-22}{WithoutBattery - saving,12:#,0}{saving,12:#,0}{saving / Perfect,8:0.000}");
-        if (!perStation) return text.ToString();
-        text.AppendLine().AppendLine(CultureInfo.InvariantCulture, $"{"station",-22}{"cost",12}{"saving",12}{"part",8}");
-        foreach (var station in Stations)
-            text.AppendLine(
-                CultureInfo.InvariantCulture,
-                $"{station.Station,-22}{station.WithoutBattery - station.ByPlan,12:#,0.0}{station.ByPlan,12:#,0.0}{station.ByPlan / station.Perfect,8:0.000}");
-        return text.ToString();
-    }
-
-    public void AddTo(JsonObject all) => all[BatteryEvaluation.ModuleName] = new JsonObject
-    {
-        ["from"] = From.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture),
-        ["last"] = Last.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture),
-        ["costWithoutBattery"] = WithoutBattery,
-        ["saving"] = ByPlan,
-        ["savingWithEveryLoadKnown"] = Perfect,
-        ["part"] = Part,
-        ["stations"] = new JsonArray([.. Stations.Select(station => (JsonNode)new JsonObject
-        {
-            ["stationId"] = station.Station, ["costWithoutBattery"] = station.WithoutBattery, ["saving"] = station.ByPlan,
-            ["savingWithEveryLoadKnown"] = station.Perfect,
-        })]),
-    };
 }

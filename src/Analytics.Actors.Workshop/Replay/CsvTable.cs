@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Outputs;
+using CsvHelper;
+using CsvHelper.Configuration;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 
@@ -14,9 +15,12 @@ namespace Analytics.Actors.Workshop.Replay;
 /// </summary>
 internal sealed partial class CsvTable
 {
+    // Spreadsheets keep the separators of a row without values.
+    private const string Blank = " ,;\t\u00A0\r\n";
+
     private readonly string path;
     private readonly string text;
-    private readonly char separator;
+    private readonly CsvConfiguration form;
     private readonly Dictionary<string, int> columns = new(StringComparer.Ordinal);
 
     public CsvTable(string directory, string file)
@@ -38,13 +42,15 @@ internal sealed partial class CsvTable
             throw new BadArgumentsException($"{path}: is not gzipped, though its name says so; rename it, or compress it with gzip");
         }
 
-        using var reader = new StringReader(text);
-        string? header;
-        do header = reader.ReadLine();
-        while (header is not null && IsEmpty(header));
-        if (header is null) throw new BadArgumentsException($"{path}: empty; a header line was expected");
-        separator = header.Contains(',', StringComparison.Ordinal) ? ',' : header.Contains(';', StringComparison.Ordinal) ? ';' : '\t';
-        Header = Split(header);
+        var header = text.AsSpan().TrimStart(Blank);
+        header = header[..(header.IndexOfAny('\r', '\n') is >= 0 and var end ? end : header.Length)];
+        form = new CsvConfiguration(CultureInfo.InvariantCulture)
+        {
+            Delimiter = header.Contains(',') ? "," : header.Contains(';') ? ";" : "\t",
+            // A quotation mark in the middle of a value is one.
+            BadDataFound = null,
+        };
+        Header = Records().FirstOrDefault().Values ?? throw new BadArgumentsException($"{path}: empty; a header line was expected");
         for (var index = 0; index < Header.Count; index++) columns[Header[index]] = index;
     }
 
@@ -57,17 +63,12 @@ internal sealed partial class CsvTable
     /// <summary>All lines after the header, one at a time.</summary>
     public IEnumerable<string[]> Rows()
     {
-        using var reader = new StringReader(text);
-        var isBegun = false;
-        for (var number = 1; reader.ReadLine() is { } line; number++)
+        foreach (var (line, values) in Records().Skip(1))
         {
-            if (IsEmpty(line)) continue;
-            var values = line.Contains('"', StringComparison.Ordinal) ? [.. Split(line)] : line.Split(separator);
             if (values.Length != Header.Count)
-                throw new BadArgumentsException($"{path}: line {number} has {values.Length} values, the header {Header.Count}");
+                throw new BadArgumentsException($"{path}: line {line} has {values.Length} values, the header {Header.Count}");
             // Joined files bring their header again.
-            if (isBegun && (values[0] != Header[0] || !values.SequenceEqual(Header))) yield return values;
-            isBegun = true;
+            if (values[0] != Header[0] || !values.SequenceEqual(Header)) yield return values;
         }
     }
 
@@ -86,29 +87,12 @@ internal sealed partial class CsvTable
     [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?\z")]
     private static partial Regex JsonNumber();
 
-    // Spreadsheets keep the separators of a row without values.
-    private static bool IsEmpty(string line) => line.AsSpan().IndexOfAnyExcept(" ,;\t\u00A0") < 0;
-
-    private List<string> Split(string line)
+    private IEnumerable<(int Line, string[] Values)> Records()
     {
-        var values = new List<string>();
-        var value = new System.Text.StringBuilder();
-        var quoted = false;
-        for (var index = 0; index < line.Length; index++)
+        using var parser = new CsvParser(new StringReader(text), form);
+        while (parser.Read())
         {
-            var letter = line[index];
-            // Two quotes within a quoted value are one of it.
-            if (letter == '"' && quoted && index + 1 < line.Length && line[index + 1] == '"') value.Append(line[index++]);
-            else if (letter == '"') quoted = !quoted;
-            else if (letter == separator && !quoted)
-            {
-                values.Add(value.ToString());
-                value.Clear();
-            }
-            else value.Append(letter);
+            if (parser.RawRecord.AsSpan().ContainsAnyExcept(Blank)) yield return (parser.RawRow, parser.Record!);
         }
-
-        values.Add(value.ToString());
-        return values;
     }
 }

@@ -24,7 +24,7 @@ internal static class CustomerEvaluation
 
     private static readonly string[] Methods = [ModuleName, "mean of the last three months", "last month repeated"];
 
-    public static async Task<IStudyReport> RunAsync(StudyRequest request, CancellationToken cancellation)
+    public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
         var stations = MeasuredSession.Boulder(request.Data).Concat(MeasuredSession.Epfl(request.Data))
             // A car that stays for longer than a week is none for the module either.
@@ -36,7 +36,7 @@ internal static class CustomerEvaluation
         {
             var found = await ErrorsAsync(module, sessions, cancellation).ConfigureAwait(false);
             request.Done((double)Interlocked.Increment(ref done) / stations.Count);
-            return new StudyRow(sessions[0].Station, found);
+            return new StudyRow(ModuleName, found, sessions[0].Station);
         })).ConfigureAwait(false);
         var judged = errors.Where(station => station.Values.Count > 0).ToList();
         return new StudyTable(

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -16,22 +15,42 @@ internal static class ForecastEvaluation
     private const int WindowHours = MelbourneLoad.WindowHours;
     private const int Day = 24;
 
-    /// <summary>Names of the rows of the report; the module's is first.</summary>
-    public static IReadOnlyList<string> Methods { get; } =
-        [LoadPrediction.ModuleName, "7-day hourly median", "previous day", "previous week"];
+    private static readonly string[] Methods = [LoadPrediction.ModuleName, "7-day hourly median", "previous day", "previous week"];
 
-    public static ForecastReport Run(string directory, IReadOnlyList<string>? stations = null)
+    public static StudyTable Run(StudyRequest request)
     {
-        var data = MelbourneLoad.Read(directory, stations ?? MelbourneStations.Usable);
-        var perStation = data.Stations.Select((_, station) => Evaluate(data, station)).ToList();
-        return new ForecastReport(data.Times[data.FirstTestHour], data.Times[^1], data.Times.Count - data.FirstTestHour, perStation);
+        var data = MelbourneLoad.Read(request.Data, request.Melbourne);
+        var hours = data.Times.Count - data.FirstTestHour;
+        var stations = data.Stations.Select((_, station) => Evaluate(data, station)).ToList();
+        return new StudyTable(
+            LoadPrediction.ModuleName, $"""
+                {stations.Count} stations, {hours} hours {data.TestTime}; 24 hours ahead at each midnight.
+                mae: mean absolute error in kWh; wape: absolute errors over load; both in the mean of the stations.
+                bias: energy forecast over energy that came, less 1
+                """,
+            ["mae", "wape", "bias"],
+            [.. Methods.Select((name, method) => new StudyRow(
+                name, [Mean(method, 0), Mean(method, 1), (stations.Sum(one => one.ForecastKwh[method]) / stations.Sum(one => one.Kwh)) - 1]))],
+            [.. stations.SelectMany(one => one.Rows)])
+        {
+            Details = new JsonObject
+            {
+                ["from"] = StudiedModule.TimeText(data.Times[data.FirstTestHour]), ["last"] = StudiedModule.TimeText(data.Times[^1]), ["hours"] = hours,
+                ["unit"] = "kWh",
+            },
+        };
+
+        // A station without a value is left out.
+        double Mean(int method, int column) =>
+            stations.Select(one => one.Rows[method].Values[column]).Where(double.IsFinite).DefaultIfEmpty(double.NaN).Average();
     }
 
-    private static StationErrors Evaluate(MelbourneLoad data, int station)
+    // A row for each method, what it forecast, and what came.
+    private static (List<StudyRow> Rows, double[] ForecastKwh, double Kwh) Evaluate(MelbourneLoad data, int station)
     {
         var (times, load, firstTestHour) = (data.Times, data.Load[station], data.FirstTestHour);
-        var errors = new double[Methods.Count];
-        var forecastKwh = new double[Methods.Count];
+        var errors = new double[Methods.Length];
+        var forecastKwh = new double[Methods.Length];
         double energy = 0;
         var hours = 0;
         // Hours of the first test day before the test begins are forecast with it, but do not count.
@@ -53,9 +72,10 @@ internal static class ForecastEvaluation
             }
         }
 
-        return new StationErrors(
-            data.Stations[station], [.. errors.Select(sum => sum / hours)], [.. errors.Select(sum => energy == 0 ? double.NaN : sum / energy)], forecastKwh,
-            energy);
+        double OverLoad(double kwh) => energy == 0 ? double.NaN : kwh / energy;
+        var rows = Methods.Select((name, method) => new StudyRow(
+            name, [errors[method] / hours, OverLoad(errors[method]), OverLoad(forecastKwh[method]) - 1], data.Stations[station]));
+        return ([.. rows], forecastKwh, energy);
     }
 
     private static double[] Call(MelbourneLoad data, int station, int origin)
@@ -69,105 +89,4 @@ internal static class ForecastEvaluation
         var values = Enumerable.Range(0, WindowHours / Day).Select(day => window[day * Day + hour]).Order().ToList();
         return values[values.Count / 2];
     })];
-}
-
-/// <summary>Errors of one station, in the order of <see cref="ForecastEvaluation.Methods"/>.</summary>
-/// <param name="Mae">Mean absolute error, kWh in the hour.</param>
-/// <param name="Wape">Sum of absolute errors / sum of the load; NaN for a station without any load.</param>
-/// <param name="ForecastKwh">Sum of the forecasts.</param>
-/// <param name="ActualKwh">Sum of the load.</param>
-internal sealed record StationErrors(
-    string Station, IReadOnlyList<double> Mae, IReadOnlyList<double> Wape, IReadOnlyList<double> ForecastKwh, double ActualKwh);
-
-/// <summary>The errors of all stations over the hours from <see cref="From"/> to <see cref="Last"/>.</summary>
-internal sealed record ForecastReport(DateTime From, DateTime Last, int Hours, IReadOnlyList<StationErrors> Stations) : IStudyReport
-{
-    /// <summary>Mean over the stations, per method; a station without a value is left out.</summary>
-    public IReadOnlyList<double> Mae => Mean(station => station.Mae);
-    public IReadOnlyList<double> Wape => Mean(station => station.Wape);
-
-    /// <summary>Energy forecast for all stations and hours / energy measured - 1, per method: below 0 is too little.</summary>
-    public IReadOnlyList<double> Bias =>
-    [
-        .. Enumerable.Range(0, ForecastEvaluation.Methods.Count)
-            .Select(method => Stations.Sum(station => station.ForecastKwh[method]) / Stations.Sum(station => station.ActualKwh) - 1),
-    ];
-
-    public string ToText(bool perStation = false)
-    {
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"{Stations.Count} stations, {Hours} hours from {From:yyyy-MM-dd HH:mm} to {Last:yyyy-MM-dd HH:mm}; ")
-            .AppendLine("24 hours ahead at each midnight; mean over stations").AppendLine();
-        text.AppendLine(CultureInfo.InvariantCulture, $"{"method",-22}{"MAE kWh",10}{"WAPE",8}{"bias",9}");
-        for (var method = 0; method < ForecastEvaluation.Methods.Count; method++)
-            text.AppendLine(
-                CultureInfo.InvariantCulture,
-                $"{ForecastEvaluation.Methods[method],-22}{Mae[method],10:0.00}{Wape[method],8:0.000}{Bias[method] * 100,7:0.0} %");
-        if (!perStation) return text.ToString();
-
-        text.AppendLine().Append("station ");
-        foreach (var method in ForecastEvaluation.Methods) text.Append(CultureInfo.InvariantCulture, $"{method,22}");
-        text.AppendLine("   (MAE kWh / WAPE)");
-        foreach (var station in Stations)
-        {
-            text.Append(CultureInfo.InvariantCulture, $"{station.Station,-8}");
-            for (var method = 0; method < ForecastEvaluation.Methods.Count; method++)
-                text.Append(CultureInfo.InvariantCulture, $"{station.Mae[method],13:0.00} / {station.Wape[method],-6:0.000}");
-            text.AppendLine();
-        }
-
-        return text.ToString();
-    }
-
-    /// <summary>Its members stand beside the other studies.</summary>
-    public void AddTo(JsonObject all)
-    {
-        foreach (var (name, value) in JsonNode.Parse(ToJson())!.AsObject()) all[name] = value?.DeepClone();
-    }
-
-    public string ToJson()
-    {
-        using var stream = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(stream, new JsonWriterOptions { Indented = true }))
-        {
-            writer.WriteStartObject();
-            writer.WriteString("from", From.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
-            writer.WriteString("last", Last.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
-            writer.WriteNumber("hours", Hours);
-            writer.WriteString("unit", "kWh");
-            WriteMethods(writer, Mae, Wape, Bias);
-            writer.WriteStartArray("stations");
-            foreach (var station in Stations)
-            {
-                writer.WriteStartObject();
-                writer.WriteString("stationId", station.Station);
-                WriteMethods(writer, station.Mae, station.Wape, null);
-                writer.WriteEndObject();
-            }
-
-            writer.WriteEndArray();
-            writer.WriteEndObject();
-        }
-
-        return Encoding.UTF8.GetString(stream.ToArray());
-    }
-
-    private static void WriteMethods(Utf8JsonWriter writer, IReadOnlyList<double> mae, IReadOnlyList<double> wape, IReadOnlyList<double>? bias)
-    {
-        writer.WriteStartObject("methods");
-        for (var method = 0; method < mae.Count; method++)
-        {
-            writer.WriteStartObject(ForecastEvaluation.Methods[method]);
-            ResultWriting.WriteNumber(writer, "mae", mae[method]);
-            ResultWriting.WriteNumber(writer, "wape", wape[method]);
-            if (bias is not null) ResultWriting.WriteNumber(writer, "bias", bias[method]);
-            writer.WriteEndObject();
-        }
-
-        writer.WriteEndObject();
-    }
-
-    private List<double> Mean(Func<StationErrors, IReadOnlyList<double>> errors) =>
-        [.. Enumerable.Range(0, ForecastEvaluation.Methods.Count).Select(method => 
-            Stations.Select(station => errors(station)[method]).Where(double.IsFinite).DefaultIfEmpty(double.NaN).Average())];
 }

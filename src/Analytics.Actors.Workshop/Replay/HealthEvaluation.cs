@@ -31,7 +31,7 @@ internal static class HealthEvaluation
     private static readonly string[] Methods =
         [ModuleName, "best hour of 5 days below 0.88 of before", "mean of 5 days below 0.88 of before", "three errors in a week"];
 
-    public static async Task<IStudyReport> RunAsync(StudyRequest request, CancellationToken cancellation)
+    public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
         var stations = Read(request.Data);
         await using var module = new StudiedModule(request.Pipeline, ModuleName);

@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Samples;
-using Analytics.Actors.Tool.Cli;
 
 namespace Analytics.Actors.Workshop.Replay;
 

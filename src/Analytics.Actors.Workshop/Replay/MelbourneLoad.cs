@@ -19,6 +19,9 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
 
     public int FirstTestHour => Times.Count * 8 / 10;
 
+    /// <summary>From the first of the hours for tests to the last, as reports say it.</summary>
+    public string TestTime => string.Create(CultureInfo.InvariantCulture, $"from {Times[FirstTestHour]:yyyy-MM-dd HH:mm} to {Times[^1]:yyyy-MM-dd HH:mm}");
+
     public static MelbourneLoad Read(string directory, IReadOnlyList<string> ids)
     {
         var table = new CsvTable(directory, "charged_mel_volume.csv.gz");

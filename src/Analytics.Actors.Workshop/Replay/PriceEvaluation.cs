@@ -30,7 +30,7 @@ internal static class PriceEvaluation
         ("flat fee", _ => FlatFee),
     ];
 
-    public static async Task<IStudyReport> RunAsync(StudyRequest request, CancellationToken cancellation)
+    public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
         var data = MelbourneLoad.Read(request.Data, request.Melbourne);
         await using var module = new StudiedModule(request.Pipeline, ModuleName);
@@ -59,7 +59,7 @@ internal static class PriceEvaluation
             ModuleName, "service fees earned, and the days' largest loads, beside a flat fee; by the elasticity of the drivers' demand",
             [.. Elasticities.SelectMany(elasticity => new[] { Column("fees", elasticity), Column("peak", elasticity) })],
             [.. sums.Select((figures, way) => new StudyRow(way == 0 ? ModuleName : Simple[way - 1].Name, Relative(figures, sums[^1])))],
-            [.. data.Stations.Zip(stations, (id, figures) => new StudyRow(id, Relative(figures[0], figures[^1])))]);
+            [.. data.Stations.Zip(stations, (id, figures) => new StudyRow(ModuleName, Relative(figures[0], figures[^1]), id))]);
     }
 
     private static string Column(string figure, double elasticity) => string.Create(CultureInfo.InvariantCulture, $"{figure} at {elasticity}");

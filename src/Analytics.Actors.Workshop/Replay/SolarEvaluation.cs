@@ -16,7 +16,7 @@ internal static class SolarEvaluation
     private static readonly string[] Methods =
         [ModuleName, "power by irradiance, median of 14 days", "same hour, median of 14 days", "same hour of the day before"];
 
-    public static async Task<IStudyReport> RunAsync(StudyRequest request, CancellationToken cancellation)
+    public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
         var plants = Read(request.Data);
         var errors = Methods.Select(_ => new List<double>()).ToArray();

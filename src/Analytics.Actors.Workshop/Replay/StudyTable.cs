@@ -1,44 +1,55 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Samples;
 using Analytics.Actors.Tool.Cli;
 
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>One way to do what the module does, and its figures; NaN where it has none.</summary>
-internal sealed record StudyRow(string Name, IReadOnlyList<double> Values);
+/// <param name="Station">The one that they are of; nothing: all.</param>
+internal sealed record StudyRow(string Name, IReadOnlyList<double> Values, string Station = "");
 
-/// <summary>A study's report as a table: a row for the module, and one for each simple way beside it.</summary>
+/// <summary>A study's report: a row for the module, and one for each simple way beside it.</summary>
 /// <param name="Module">Its name; the first row is its own.</param>
 /// <param name="Says">What was measured, on what, and what was assumed.</param>
 /// <param name="Columns">The figures' names, with their units.</param>
-/// <param name="Stations">The module's figures for each station; empty where there are few.</param>
+/// <param name="Stations">The same figures for each station, at least the module's; empty where there are few.</param>
 internal sealed record StudyTable(
-    string Module, string Says, IReadOnlyList<string> Columns, IReadOnlyList<StudyRow> Rows, IReadOnlyList<StudyRow> Stations) : IStudyReport
+    string Module, string Says, IReadOnlyList<string> Columns, IReadOnlyList<StudyRow> Rows, IReadOnlyList<StudyRow> Stations)
 {
+    /// <summary>Members that the JSON has beside the figures.</summary>
+    public JsonObject Details { get; init; } = [];
+
     public string ToText(bool perStation)
     {
         var text = new StringBuilder();
         text.AppendLine(CultureInfo.InvariantCulture, $"{Module}: {Says}").AppendLine();
-        Write(text, "", Rows);
-        if (perStation && Stations.Count > 0) Write(text.AppendLine(), "station", Stations);
+        Write(text, [""], row => [row.Name], Rows);
+        if (perStation && Stations.Count > 0) Write(text.AppendLine(), ["station", ""], row => [row.Station, row.Name], Stations);
         return text.ToString();
     }
 
-    public void AddTo(JsonObject all) => all[Module] = new JsonObject
+    /// <summary>Adds it to the report of all studies.</summary>
+    public void AddTo(JsonObject all)
     {
-        ["says"] = Says,
-        ["methods"] = ToJson(Rows),
-        ["stations"] = ToJson(Stations),
-    };
+        // The forecast's was the first, and its readers find it at the top.
+        var own = Module == LoadPrediction.ModuleName ? all : [];
+        if (own != all) all[Module] = own;
+        own["says"] = Says;
+        foreach (var (name, value) in Details) own[name] = value!.DeepClone();
+        own["methods"] = ToJson(Rows);
+        own["stations"] = new JsonArray([.. Stations.GroupBy(row => row.Station)
+            .Select(station => (JsonNode)new JsonObject { ["stationId"] = station.Key, ["methods"] = ToJson(station) })]);
+    }
 
-    private void Write(StringBuilder text, string head, IReadOnlyList<StudyRow> rows) => text.AppendLine(Tables.Render(
-        [head, .. Columns.Select(column => $">{column}")], rows.Select(row => (IReadOnlyList<string>)[row.Name, .. row.Values.Select(Number)])));
+    private void Write(StringBuilder text, string[] heads, Func<StudyRow, string[]> namesOf, IReadOnlyList<StudyRow> rows) => text.AppendLine(Tables.Render(
+        [.. heads, .. Columns.Select(column => $">{column}")], rows.Select(row => (IReadOnlyList<string>)[.. namesOf(row), .. row.Values.Select(Number)])));
 
     // Figures of a table are of very different size.
     private static string Number(double value) =>
         double.IsNaN(value) ? "-" : value.ToString(Math.Abs(value) >= 1000 ? "#,0" : Math.Abs(value) >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
 
-    private JsonObject ToJson(IReadOnlyList<StudyRow> rows) => new(rows.Select(row => KeyValuePair.Create(row.Name, (JsonNode?)new JsonObject(
+    private JsonObject ToJson(IEnumerable<StudyRow> rows) => new(rows.Select(row => KeyValuePair.Create(row.Name, (JsonNode?)new JsonObject(
         Columns.Zip(row.Values, (column, value) => KeyValuePair.Create(column, double.IsFinite(value) ? (JsonNode?)value : null))))));
 }

@@ -20,7 +20,7 @@ internal static class ThermalEvaluation
     private const int StepsAnHour = 360;
     private const int Modules = 10, ModuleKw = 40;
 
-    public static async Task<IStudyReport> RunAsync(StudyRequest request, CancellationToken cancellation)
+    public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
         var data = MelbourneLoad.Read(request.Data, request.Melbourne);
         await using var module = new StudiedModule(request.Pipeline, ModuleName);
@@ -53,7 +53,7 @@ internal static class ThermalEvaluation
             ["energy", "degrees"],
             [.. names.Select((name, way) => new StudyRow(
                 name, [stations.Sum(hosts => hosts[way].FanHours) / usual, stations.Max(hosts => hosts[way].WarmestC)]))],
-            [.. data.Stations.Zip(stations, (id, hosts) => new StudyRow(id, [hosts[0].FanHours / hosts[2].FanHours, hosts[0].WarmestC]))]);
+            [.. data.Stations.Zip(stations, (id, hosts) => new StudyRow(ModuleName, [hosts[0].FanHours / hosts[2].FanHours, hosts[0].WarmestC], id))]);
     }
 
     private static ModuleInput Input(MelbourneLoad data, int station, int hour, double scale)

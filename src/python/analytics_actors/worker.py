@@ -370,9 +370,18 @@ def go_first() -> None:
         pass
 
 
+def go_behind() -> None:
+    """Where the processor is short, the node's own work comes before calls: all else waits for that."""
+    try:
+        os.nice(5)
+    except OSError:
+        pass
+
+
 def main() -> None:
     close_inherited()
     go_first()
+    go_behind()
     # A group of its own: Ctrl-C in the node's terminal is for the node, which ends its workers in order.
     os.setpgid(0, 0)
     # So is the end that a service manager asks all processes of a node for.

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Integration.Support;
 using Confluent.Kafka;
 

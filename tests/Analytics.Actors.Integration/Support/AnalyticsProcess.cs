@@ -30,6 +30,10 @@ internal sealed class AnalyticsProcess : IDisposable
     /// <summary>The program with benchmarks and published measurements, which the script of a clone starts for them.</summary>
     public static string Workshop => Built("Analytics.Actors.Workshop.dll");
 
+    /// <summary>The program as it is installed, where ANALYTICS_TEST_PROGRAM names that, else as it was built with the tests.</summary>
+    private static string Tested =>
+        Environment.GetEnvironmentVariable("ANALYTICS_TEST_PROGRAM") is { Length: > 0 } installed ? installed : Built("analytics.dll");
+
     public string Output
     {
         get { lock (gate) return string.Join('\n', output); }
@@ -48,18 +52,22 @@ internal sealed class AnalyticsProcess : IDisposable
     /// <summary>The process id.</summary>
     public int Id => process.Id;
 
-    /// <summary>Starts the program that was built with this test.</summary>
+    /// <summary>Starts the program.</summary>
     public static AnalyticsProcess Start(string directory, params IReadOnlyList<string> arguments) => Start(directory, [], arguments);
 
     /// <summary>The same, with these variables in its environment.</summary>
     /// <param name="networkNamespace">Where it runs; null: where the test does.</param>
-    /// <param name="program">The analytics.dll of another release, or <see cref="Workshop"/>; null: the one that was built with this test.</param>
+    /// <param name="program">The analytics.dll of another release, or <see cref="Workshop"/>; null: <see cref="Tested"/>.</param>
     public static AnalyticsProcess Start(
         string directory, IReadOnlyList<(string Name, string Value)> environment, IReadOnlyList<string> arguments, string? networkNamespace = null,
         string? program = null)
     {
+        program ??= Tested;
         // "ip netns exec" becomes the program: the process is the same, and so are its signals.
-        var start = new ProcessStartInfo(networkNamespace is null ? "dotnet" : "ip")
+        List<string> command = networkNamespace is null ? [] : ["ip", "netns", "exec", networkNamespace];
+        if (program.EndsWith(".dll", StringComparison.Ordinal)) command.Add("dotnet");
+        command.Add(program);
+        var start = new ProcessStartInfo(command[0])
         {
             WorkingDirectory = directory,
             RedirectStandardInput = true,
@@ -67,13 +75,7 @@ internal sealed class AnalyticsProcess : IDisposable
             RedirectStandardError = true,
             UseShellExecute = false,
         };
-        if (networkNamespace is not null)
-        {
-            foreach (var argument in (string[])["netns", "exec", networkNamespace, "dotnet"]) start.ArgumentList.Add(argument);
-        }
-
-        start.ArgumentList.Add(program ?? Built("analytics.dll"));
-        foreach (var argument in arguments) start.ArgumentList.Add(argument);
+        foreach (var argument in command.Skip(1).Concat(arguments)) start.ArgumentList.Add(argument);
         // What the person who runs the tests has set for a node of theirs must not reach these.
         foreach (var name in start.Environment.Keys.Where(name => name.StartsWith("ANALYTICS__", StringComparison.Ordinal)).ToList())
             start.Environment.Remove(name);

@@ -19,7 +19,7 @@ internal sealed class Janitor : IDisposable
           esac
         done
         for process in $processes; do
-          grep -q analytics.dll "/proc/$process/cmdline" 2>/dev/null && kill -9 "$process"
+          grep -q analytics "/proc/$process/cmdline" 2>/dev/null && kill -9 "$process"
         done
         for namespace in $namespaces; do
           ip netns pids "$namespace" 2>/dev/null | xargs -r kill -9

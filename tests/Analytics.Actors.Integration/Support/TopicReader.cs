@@ -1,4 +1,3 @@
-using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Kafka;
 

@@ -2,7 +2,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Simulation;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;

@@ -1,7 +1,4 @@
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Simulation;
 

@@ -2,8 +2,6 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Simulation;
 

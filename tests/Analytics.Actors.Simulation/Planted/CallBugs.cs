@@ -1,8 +1,6 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Simulation;
 

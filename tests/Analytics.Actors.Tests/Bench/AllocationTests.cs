@@ -1,7 +1,5 @@
 using System.Runtime;
 using Analytics.Actors.Benchmarks;
-using Shouldly;
-using Xunit;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Tests.Bench;

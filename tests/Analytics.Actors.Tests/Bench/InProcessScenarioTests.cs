@@ -1,7 +1,5 @@
 using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.InProcess;
-using Shouldly;
-using Xunit;
 
 namespace Analytics.Actors.Tests.Bench;
 

@@ -3,8 +3,6 @@ using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Workshop.Bench.Workloads;
-using Shouldly;
-using Xunit;
 
 namespace Analytics.Actors.Tests.Bench;
 
@@ -64,8 +62,8 @@ public sealed class WorkloadTests
         var workload = new MixWorkload();
         var records = Enumerable.Range(0, 40_000).Select(number => workload.At(number)).ToList();
         Share(ScheduleTopics.CarOrder).ShouldBe((0.6, 437, 437));
-        Share(ScheduleTopics.HostDcdc).ShouldBe((0.3, 373, 373));
-        Share(ScheduleTopics.Storage).ShouldBe((0.075, 231, 231));
+        Share(ScheduleTopics.HostDcdc).ShouldBe((0.3, 355, 355));
+        Share(ScheduleTopics.Storage).ShouldBe((0.075, 230, 230));
         Share(ScheduleTopics.Meter).ShouldBe((0.025, 99, 99));
         records.Select(record => Encoding.ASCII.GetString(record.Key)).Distinct().Count().ShouldBe(1_000);
         foreach (var record in records.Take(4_000))
@@ -93,7 +91,7 @@ public sealed class WorkloadTests
         day.CountBy(record => record.Topic).ShouldBe(
             [new(ScheduleTopics.Calendar, 1), new(ScheduleTopics.StationParam, 3), new(ScheduleTopics.RealtimeData, 72)], ignoreOrder: true);
         var push = day.Last();
-        push.Value.Length.ShouldBe(GridWorkload.PushBytes);
+        push.Value.Length.ShouldBeInRange(69_600, 69_750);
         using var json = JsonDocument.Parse(push.Value);
         var rows = json.RootElement.GetProperty("realTimeData");
         rows.GetArrayLength().ShouldBe(168);

@@ -4,7 +4,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Tests.Pipeline;
 using Google.Protobuf;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
@@ -298,6 +298,42 @@ public class BatchTests
         Stations(node.Uploads("m")[0]).ShouldBe(stations);
         node.Advance(700_000);
         node.TakeOverAll().SelectMany(shard => shard.Entities).ShouldNotContain(entity => entity.Kind == EntityKind.Batch);
+    }
+
+    [Fact]
+    public void The_batch_of_one_station_is_written_with_what_the_station_owes()
+    {
+        var node = new CoreNode(OneModule()).Hold("m");
+        node.Produce(Meters, Values(1, "S1"));
+        node.Restart();
+        node.Events.OfType<BatchOpened>().Count().ShouldBe(1);
+        node.Answer("m", "S1", Result("{}"));
+        Stations(node.Upload("m")).ShouldBe(["S1"]);
+        node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).ShouldNotContain(entity => entity.Kind == EntityKind.Batch);
+    }
+
+    [Fact]
+    public void One_that_its_deadline_has_ended_does_not_end_again_with_a_new_owner()
+    {
+        var node = new CoreNode(OneModule()).Hold("m");
+        node.Produce(Meters, Values(1, "S1"));
+        node.Advance(600_000);
+        node.Restart();
+        node.Answer("m", "S1", Result("{}"));
+        node.Events.OfType<BatchTimedOut>().Count().ShouldBe(1);
+        node.Events.OfType<BatchCompleted>().ShouldBeEmpty();
+        Stations(node.Upload("m")).ShouldBe(["S1"]);
+    }
+
+    [Fact]
+    public void One_whose_module_has_gone_is_not_answered_too_late()
+    {
+        var node = new CoreNode(OneModule()).Hold("m");
+        node.Produce(Meters, Values(1, "S1"));
+        node.Restart(PipelineFiles.Valid(OneModule().Replace("\"m\"", "\"n\"", StringComparison.Ordinal)));
+        node.Advance(600_000);
+        node.Shard.Batches.LateAnswers.ShouldBe(0);
+        node.Shard.Batches.Batches.ShouldBeEmpty();
     }
 
     [Fact]

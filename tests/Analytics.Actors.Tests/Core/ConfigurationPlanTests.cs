@@ -95,6 +95,15 @@ public class ConfigurationPlanTests
         ConfigurationPlan.Of(read, kept).Changes.ShouldContain(change => change.Effect == "modules that depend on m get its results at once");
     }
 
+    [Theory]
+    [InlineData("earliest", "from its first record on")]
+    [InlineData("latest", "from its next record on")]
+    [InlineData("timestamp:2025-11-04T00:00:00+08:00", "from 2025-11-03 16:00:00Z on")]
+    [InlineData("group:old-platform", "from where consumer group old-platform stands")]
+    public void A_plan_says_where_a_new_topic_is_read_from(string start, string told) =>
+        Plan(Text($"{Topic} }}, \"MORE\": {{ {Topic}, \"start\": \"{start}\"", Module)).Changes.ShouldHaveSingleItem()
+            .Effect.ShouldBe($"read {told} where the group has no position in it");
+
     [Fact]
     public void A_topic_of_another_scope_is_refused_with_what_to_do()
     {

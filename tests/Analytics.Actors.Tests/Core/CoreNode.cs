@@ -12,7 +12,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Pipeline;
 

@@ -1,12 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Tests.Pipeline;
 using FsCheck;
 using FsCheck.Fluent;

@@ -1,6 +1,4 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.CoreRules;

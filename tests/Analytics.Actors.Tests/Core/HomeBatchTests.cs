@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Protocol;
 using Google.Protobuf;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;

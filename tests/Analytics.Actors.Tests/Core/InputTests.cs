@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tests.Pipeline;

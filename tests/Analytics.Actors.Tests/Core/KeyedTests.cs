@@ -8,7 +8,6 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Pipeline;
 

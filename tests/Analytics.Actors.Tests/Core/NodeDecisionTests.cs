@@ -9,7 +9,6 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Pipeline;
-using Google.Protobuf;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.CoreRules;

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
 using static Analytics.Actors.Tests.CoreRules.BatchTests;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;

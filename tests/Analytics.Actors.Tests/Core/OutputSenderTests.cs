@@ -116,6 +116,17 @@ public class OutputSenderTests
         }
     }
 
+    [Fact]
+    public void Where_everything_goes_alone_by_now_so_does_what_waited_for_the_first_of_another_shard()
+    {
+        Enqueue(0, First, 0, 1);
+        Enqueue(1, First, 7, 2);
+        Taken().ShouldBe(["FIRST[0] 0.0 Many"]);
+        sender.SendAlone(nowMs, sends);
+        End(First, 0, SendEnd.Interrupted);
+        Taken().ShouldBe(["FIRST[0] 1.7 Alone", "FIRST[0] 0.0 Alone"]);
+    }
+
     /// <summary>Found by the simulator: what waited in a producer that had ended was overtaken through the next.</summary>
     [Fact]
     public void Nothing_goes_through_the_next_producer_while_an_entry_before_it_is_under_way_through_the_last()

@@ -1,9 +1,5 @@
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
-using Google.Protobuf;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
@@ -146,5 +142,30 @@ public class PassivationTests
         node.Calls.Count.ShouldBe(2_400);
         node.Uploads("m").ShouldAllBe(upload => (int)upload["station_count"]! == 1_200);
         node.Shard.Stations.Count.ShouldBe(1);
+    }
+
+    /// <summary>Whatever of it is removed when, its rows are gone before it is: it comes back from them.</summary>
+    [Theory]
+    [InlineData("")]
+    [InlineData(""", "timed": { "topics": ["METERS"], "trigger": { "interval": "10min" }, "batch": "none" } """)]
+    public void A_station_that_comes_back_when_it_has_just_gone_has_nothing_of_what_was_removed(string timed)
+    {
+        for (var sweeps = 1; sweeps <= 3; sweeps++)
+        {
+            var node = new CoreNode(With(Both + timed), new CoreNodeOptions { CheckpointIntervalMs = 1_000 });
+            node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
+            node.Advance(59_700);
+            node.Produce(Params, """[{"stationId":"S2","capacity":6}]""");
+            node.Advance(100);
+            node.WriteEmpty(Params, "S1");
+            node.Run();
+            node.Advance(60_000 * sweeps - 59_700);
+            node.Calls.Clear();
+            node.Produce(Meters, Values(1, "S1"));
+            node.Calls.ShouldHaveSingleItem().Input.ContainsKey("capacity").ShouldBeFalse();
+            node.Advance(2_000);
+            node.Restart();
+            node.Shard.StationCount.ShouldBe(2);
+        }
     }
 }

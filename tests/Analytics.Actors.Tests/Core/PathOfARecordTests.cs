@@ -14,8 +14,8 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 namespace Analytics.Actors.Tests.CoreRules;
 
 /// <summary>
-/// A record on its way from its source to the upload, as src/ARCHITECTURE.md has it: each step is a message or an effect, and the file of that name
-/// is the next to open. Whoever wants to see what follows from what steps through it here.
+/// A record on its way from its source to the upload, as src/ARCHITECTURE.md has it, through Core: each step is a message or an effect, and the file of
+/// that name is the next to open. Whoever wants to see what follows from what steps through it here. The test itself stands where Node does.
 /// </summary>
 public class PathOfARecordTests
 {

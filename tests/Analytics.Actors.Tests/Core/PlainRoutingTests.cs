@@ -1,9 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Tests.Pipeline;
 using FsCheck;
 using FsCheck.Fluent;

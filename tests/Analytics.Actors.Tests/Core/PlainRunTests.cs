@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Tests.Pipeline;
 using FsCheck;
 using FsCheck.Fluent;

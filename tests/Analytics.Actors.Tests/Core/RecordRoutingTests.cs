@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Tests.Pipeline;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 

@@ -1,16 +1,12 @@
-using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tests.Records;
 using Analytics.Actors.Tests.Windows;
-using Google.Protobuf;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 

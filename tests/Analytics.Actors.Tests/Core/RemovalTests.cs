@@ -1,10 +1,8 @@
 using System.Text;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Tests.Pipeline;
 using FsCheck;
 using FsCheck.Fluent;
-using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.CoreRules;

@@ -164,11 +164,7 @@ public class ReshardTests(PostgreSqlServer server)
     {
         if (kind == "sqlite") return () => new SqliteCheckpointStore(file.Path);
         var memory = new MemoryCheckpointStore("c0decafe0123");
-        if (kind == "memory") return () => memory;
-        // Tests of other schemas have connections too; nodes are known by this name.
-        var schema = $"test_{Guid.NewGuid():n}";
-        var address = PostgreSqlAddress.Parse($"{server.Schema(schema)};Application Name={schema}");
-        return () => new PostgreSqlCheckpointStore(address, PostgreSqlServer.Patient);
+        return kind == "memory" ? () => memory : server.NewDatabase();
     }
 
     private static CoreNode Run(Func<ICheckpointStore> open, int seed, bool reshards)

@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tests.Storage;
@@ -37,7 +36,7 @@ public class RestoreTests(PostgreSqlServer server)
         for (var seed = 1; seed <= seeds; seed++)
         {
             using var file = new DatabaseFile();
-            var node = RunWithRestore(kind == "sqlite" ? OnDisk(file) : OnServer(), seed, renewed: true);
+            var node = RunWithRestore(kind == "sqlite" ? OnDisk(file) : server.NewDatabase(), seed, renewed: true);
             var told = $"seed {seed}";
             var earlier = node.Settings.Earlier;
 
@@ -81,13 +80,6 @@ public class RestoreTests(PostgreSqlServer server)
     }
 
     private static Func<ICheckpointStore> OnDisk(DatabaseFile file) => () => new SqliteCheckpointStore(file.Path);
-
-    private Func<ICheckpointStore> OnServer()
-    {
-        var schema = $"test_{Guid.NewGuid():n}";
-        var address = PostgreSqlAddress.Parse($"{server.Schema(schema)};Application Name={schema}");
-        return () => new PostgreSqlCheckpointStore(address, PostgreSqlServer.Patient);
-    }
 
     /// <param name="connect">To the database; null: in memory, and nothing is restored.</param>
     private static CoreNode RunWithRestore(Func<ICheckpointStore>? connect, int seed, bool renewed)

@@ -3,7 +3,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Tests.Pipeline;
 using static Analytics.Actors.Tests.CoreRules.BatchTests;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;

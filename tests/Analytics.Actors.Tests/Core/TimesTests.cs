@@ -15,10 +15,11 @@ public class TimesTests
     [InlineData("\"timeZone\": \"Europe/Berlin\"", "")]
     [InlineData("\"timeZone\": \"+01:00\"", "\"timeZone\": \"Europe/Berlin\",")]
     [InlineData("\"timeZone\": \"+01:00\", \"stationTimeZone\": { \"topic\": \"PARAMS\", \"member\": \"zone\" }", "")]
+    [InlineData("\"timeZone\": \"+01:00\", \"stationTimeZone\": { \"topic\": \"PARAMS\", \"member\": \"site.zone\" }", "")]
     public void A_day_of_25_hours_keeps_every_hour_whoever_names_the_zone(string ofPipeline, string ofTopic)
     {
         var node = GridNode(ofPipeline, ofTopic + "\"window\": 5,");
-        node.Produce("PARAMS", """{"stationId":"S1","zone":"Europe/Berlin"}""");
+        node.Produce("PARAMS", """{"stationId":"S1","zone":"Europe/Berlin","site":{"zone":"Europe/Berlin"}}""");
         node.Produce("GRID", Rows("S1", "2025-10-26 00:00", "2025-10-26 01:00", "2025-10-26 02:00", "2025-10-26 02:00", "2025-10-26 03:00"));
         Seen(node).ShouldBe("""[1,2,3,4,5] ["2025-10-26 00:00:00","2025-10-26 01:00:00","2025-10-26 02:00:00","2025-10-26 02:00:00","2025-10-26 03:00:00"]""");
         node.Restart();

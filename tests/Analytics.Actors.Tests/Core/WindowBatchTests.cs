@@ -1,13 +1,10 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tests.Pipeline;
-using Google.Protobuf;
 using static Analytics.Actors.Tests.CoreRules.BatchTests;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.RevisionTests;
@@ -38,6 +35,25 @@ public class WindowBatchTests
         entry.Headers.ShouldContain(KeyValuePair.Create(Header.Batch, First));
         node.Shard.Batches.Batches.Keys.Single().BatchId.ShouldBe(Second);
         node.Events.OfType<BatchCompleted>().ShouldHaveSingleItem().ShouldBe(new BatchCompleted(new ShardId(0), "m", First, 3, 3));
+    }
+
+    /// <summary>Of the first answer nobody announced the record: it may have been too far ahead of the clock, which has come there since.</summary>
+    [Fact]
+    public void A_window_that_was_let_go_and_opens_again_in_one_checkpoint_is_stored()
+    {
+        var node = Node();
+        var answer = new Answer
+        {
+            Module = "m", BatchId = First, Station = "S1", Outcome = Outcome.Nothing, Topic = Meters, Partition = 77, Offset = 5, WindowStartMs = StartMs,
+        };
+        node.Hear(MessageLane.Batches, new BatchEnvelope { Answers = { answer } });
+        var (before, opening) = (Announcing(6), Announcing(7));
+        opening.Windows.Add(new WindowAddition { Module = "m", StartMs = StartMs, NewestMs = StartMs, Stations = { "S2" } });
+        node.Hear(MessageLane.Batches, new BatchEnvelope { Manifests = { before, opening } });
+        node.Restart();
+        node.Shard.Batches.Batches.Values.ShouldHaveSingleItem().Expected.Select(member => member.Station).ShouldBe(["S2"]);
+
+        Manifest Announcing(long offset) => new() { Topic = Meters, Partition = 77, Offset = offset, PreviousOffset = -1 };
     }
 
     [Fact]

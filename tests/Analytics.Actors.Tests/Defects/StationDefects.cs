@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Pipeline;

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Tests.Records;
 using Analytics.Actors.Tool.Demo;
@@ -17,7 +16,7 @@ public class ExpectationAgreementTests
     public void The_core_takes_every_record_apart_as_the_fleet_expects()
     {
         var pipeline = Pipeline();
-        using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs });
+        var fleet = new StationFleet(new FleetOptions { StartMs = StartMs });
         var bad = 0;
         foreach (var record in fleet.Next(StartMs + 30_000))
         {
@@ -45,9 +44,7 @@ public class ExpectationAgreementTests
 
     private static PipelineConfiguration Pipeline()
     {
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(folder!.FullName, "Analytics.Actors.sln"))) folder = folder.Parent;
         const string file = "cluster-config/pipeline.json";
-        return PipelineReader.Read(File.ReadAllBytes(Path.Combine(folder.FullName, file)), file).Configuration.ShouldNotBeNull();
+        return PipelineReader.Read(File.ReadAllBytes(Path.Combine(Repository.Root, file)), file).Configuration.ShouldNotBeNull();
     }
 }

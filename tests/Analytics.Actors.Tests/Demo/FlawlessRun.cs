@@ -39,7 +39,7 @@ internal sealed class FlawlessRun
     public static FlawlessRun OfFleet(int stations = 40, int seconds = 20, double rate = 100, PipelineConfiguration? pipeline = null)
     {
         var run = new FlawlessRun(pipeline);
-        using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, Stations = stations, RecordsPerSecond = rate });
+        var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, Stations = stations, RecordsPerSecond = rate });
         foreach (var record in fleet.Next(StartMs + seconds * 1000)) run.Play(record);
         return run;
     }

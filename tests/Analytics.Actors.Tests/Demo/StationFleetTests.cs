@@ -12,7 +12,7 @@ public class StationFleetTests
 
     private static List<DemoRecord> Run(FleetOptions options, long forMs = 30_000, long stepMs = 30_000)
     {
-        using var fleet = new StationFleet(options);
+        var fleet = new StationFleet(options);
         var records = new List<DemoRecord>();
         for (var now = StartMs + stepMs; now < StartMs + forMs + stepMs; now += stepMs) records.AddRange(fleet.Next(Math.Min(now, StartMs + forMs)));
         return records;
@@ -37,7 +37,7 @@ public class StationFleetTests
     public void A_limit_of_the_caller_only_postpones()
     {
         var options = new FleetOptions { StartMs = StartMs, Stations = 30 };
-        using var fleet = new StationFleet(options);
+        var fleet = new StationFleet(options);
         var inSlices = new List<DemoRecord>();
         for (var slice = fleet.Next(StartMs + 5_000, 7).ToList(); slice.Count > 0; slice = [.. fleet.Next(StartMs + 5_000, 7)])
         {
@@ -71,7 +71,7 @@ public class StationFleetTests
     [Fact]
     public void The_rate_is_kept()
     {
-        using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 2_000, BadRecordEveryMs = 0 });
+        var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 2_000, BadRecordEveryMs = 0 });
         _ = fleet.Next(fleet.FlowFromMs + 10_000 - 1).Count();
         // Beside the flow only the pushes on schedule.
         fleet.Next(fleet.FlowFromMs + 15_000 - 1).Count().ShouldBeInRange(10_000, 10_060);
@@ -80,7 +80,7 @@ public class StationFleetTests
     [Fact]
     public void Without_a_rate_the_callers_count_decides()
     {
-        using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 0 });
+        var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 0 });
         fleet.Next(StartMs + 60_000, 5_000).Count().ShouldBe(5_000);
         fleet.Next(StartMs + 60_000, 5_000).ShouldAllBe(record => record.TimestampMs <= StartMs + 60_000);
     }
@@ -175,7 +175,7 @@ public class StationFleetTests
     [Fact]
     public void The_burst_gives_every_punctual_station_what_the_modules_need()
     {
-        using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs });
+        var fleet = new StationFleet(new FleetOptions { StartMs = StartMs });
         var burst = fleet.Next(fleet.FlowFromMs - 1).ToList();
         burst[0].Topic.ShouldBe(ScheduleTopics.Calendar);
         (fleet.FlowFromMs - StartMs).ShouldBeLessThan(3_000);
@@ -325,7 +325,7 @@ public class StationFleetTests
         // The best of a few runs: in the first ones code is still compiled.
         var best = Enumerable.Range(0, 4).Max(_ =>
         {
-            using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 5_000 });
+            var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 5_000 });
             _ = fleet.Next(fleet.FlowFromMs).Count();
             var begun = ProcessorSeconds();
             var made = fleet.Next(fleet.FlowFromMs + 4_000).Count();

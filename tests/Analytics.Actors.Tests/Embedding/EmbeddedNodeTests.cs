@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Hosting;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Kafka.Embedded;

@@ -114,6 +114,21 @@ public class OutputLanesTests
         string.Join("; ", observer.Problems.Take(10).Newest.Select(problem => problem.Text)).ShouldContain("IdempotentWrite");
     }
 
+    [Fact]
+    public async Task Where_no_producer_can_be_made_it_is_tried_again()
+    {
+        var made = 0;
+        using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1 }, () => ++made == 2 ? throw new InvalidOperationException("no such certificate") : []);
+        var (broker, kafka, observer, reports, lanes) = setup;
+        lanes.Prepare();
+        OutboxEntry Entry(long sequence) => new(new TopicPartition("t", 0), sequence, null, [1], [], 1_234);
+
+        broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidRecord);
+        lanes.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(0), Entry(1)]));
+        await reports.WaitFor(report => report is OutputsSent { UpToSequence: 1 });
+        observer.Problems.Take(10).Newest.ShouldContain(problem => problem.Text.Contains("no such certificate", StringComparison.Ordinal));
+    }
+
     /// <summary>Outputs on their way to a broker with these topics.</summary>
     private sealed class Setup : IDisposable
     {
@@ -123,11 +138,12 @@ public class OutputLanesTests
         private readonly EventLog<NodeMessage> reports = new();
         private readonly OutputLanes lanes;
 
-        public Setup(IReadOnlyDictionary<string, int> topics)
+        /// <param name="learnt">Asked whenever a producer is made.</param>
+        public Setup(IReadOnlyDictionary<string, int> topics, Func<IReadOnlyCollection<string>>? learnt = null)
         {
             broker = EmbeddedBroker.Start(topics: topics);
             kafka = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
-            lanes = new OutputLanes(new OutputProducers(kafka, () => [.. topics.Keys]), observer, message =>
+            lanes = new OutputLanes(new OutputProducers(kafka, learnt ?? (() => [.. topics.Keys])), observer, message =>
             {
                 reports.Add(message);
                 return true;

@@ -13,6 +13,9 @@ internal sealed class StoreThatGoesAway(IClusterStore inner) : IClusterStore
     /// <summary>Heartbeats wait for it: what was sent is lost, and nobody says so.</summary>
     public Task Silence { get; set; } = Task.CompletedTask;
 
+    /// <summary>The same, from the first heartbeat on that says of which cluster the node is a member.</summary>
+    public Task SilenceToMember { get; set; } = Task.CompletedTask;
+
     /// <summary>What a wish for the lease waits for, and whether it was given up before.</summary>
     public Task LeaseSilence { get; set; } = Task.CompletedTask;
     public EventLog<bool> LeasesGivenUp { get; } = new();
@@ -23,6 +26,7 @@ internal sealed class StoreThatGoesAway(IClusterStore inner) : IClusterStore
     public async ValueTask<IReadOnlyList<NodeRow>> RegisterAsync(NodeEntry entry, CancellationToken cancellation)
     {
         await Silence.WaitAsync(cancellation);
+        if (entry.Member.Cluster.Length > 0) await SilenceToMember.WaitAsync(cancellation);
         var rows = await Try(() => inner.RegisterAsync(entry, cancellation));
         Told.Add(entry);
         return rows;

@@ -2,17 +2,12 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Access;
-using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Kafka;
-using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Cli;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
 namespace Analytics.Actors.Tests.Http;

@@ -1,10 +1,8 @@
 using System.Net;
-using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Tests.Kafka;
 
 namespace Analytics.Actors.Tests.Http;

@@ -3,11 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Storage;
@@ -202,9 +199,14 @@ public sealed class ConfigurationNodeTests : IDisposable
         (await node.ReadAsync("/health"))["problems"]!.AsArray().ShouldHaveSingleItem()!.GetValue<string>()
             .ShouldStartWith($"results of module extra wait, everything else goes on: Topic {Extra} is missing");
 
+        // They go on with the topic, whatever keeps a version that came since from being taken up.
+        node.TakingUp = _ => throw new TopicException("Topic X is missing and cannot be created");
+        (await node.Host.Configurations!.ApplyAsync(Text("stationId", 3, hasExtra: true), null, "a test", "", CancellationToken.None)).Version.ShouldBe(3);
+        await node.WaitUntilAsync("the node tells why", () => Task.FromResult(node.Host.ConfigurationProblem is not null));
         broker.SetTopicError(Extra, BrokerError.None);
         await using var reader = new Platform(broker, PipelineFiles.Valid(Text("stationId", 2, hasExtra: true)));
         (await reader.ReadAsync(Extra, 1)).ShouldNotBeEmpty();
+        node.TakingUp = null;
         await node.WaitUntilAsync("all is well", async () => (await node.ReadAsync("/health"))["status"]!.GetValue<string>() == "healthy");
     }
 

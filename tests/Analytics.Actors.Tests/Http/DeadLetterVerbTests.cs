@@ -3,8 +3,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Pipeline;
@@ -96,6 +94,29 @@ public sealed class DeadLetterVerbTests : IDisposable
 
         (await second.ReadAsync("/api/v1/dead-letters?state=replayed&limit=1000")).AsArray().ShouldAllBe(letter => (string)letter!["changed_by"]! == "bert");
         (await second.ReadAsync("/api/v1/dead-letters")).AsArray().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task What_fails_again_is_replayed_once_by_an_order_for_all()
+    {
+        var strict = Pipeline("number");
+        using var broker = LiveNode.StartBroker(strict);
+        await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), strict, new TestModule("m", (_, _) => default));
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        await using var platform = new Platform(broker, strict);
+        const int Letters = 500;
+        await platform.SendAsync("METERS", $"[{string.Join(',', Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", Letters))}]");
+        Task WaitAllAsync() => node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == Letters);
+        await WaitAllAsync();
+        var (code, output, error) = await Run(node, "replay", "--all", "--limit", "5000", "--by", "anna");
+        code.ShouldBe(Verbs.Done, error);
+        output.ShouldStartWith($"{Letters} replayed: ");
+        await WaitAllAsync();
+        (code, output, error) = await Run(node, "replay", "--all", "--limit", $"{Letters}", "--by", "anna");
+        code.ShouldBe(Verbs.Done, error);
+        output.ShouldStartWith($"{Letters} replayed: ");
+        output.ShouldNotContain("more letters match");
     }
 
     [Fact]

@@ -3,12 +3,9 @@ using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Access;
-using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Kafka;
-using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Cli;
 using Microsoft.Extensions.Primitives;
 

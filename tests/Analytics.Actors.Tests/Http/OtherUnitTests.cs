@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Tests.Kafka;
 
 namespace Analytics.Actors.Tests.Http;
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tool.Cli;
 
 namespace Analytics.Actors.Tests.Http;
@@ -51,7 +52,9 @@ public sealed class PositionNodeTests : IDisposable
         source["incarnation"]!.GetValue<int>().ShouldBe(1);
         source["gap"]!["from"]!.GetValue<long>().ShouldBe(20);
         source["gap"]!["to"]!.GetValue<long>().ShouldBe(0);
-        (await RunAsync("show", "--address", second.Address)).ShouldContain("20 to 0, ");
+        const string Moment = @"\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ";
+        (await RunAsync("show", "--address", second.Address)).ShouldMatch($"  gap {Moment}: 20 to 0, recreated: ");
+        (await CommandRun.AtAsync(second, "sources")).Output.ShouldMatch($"  gap at {Moment}: recreated: ");
     }
 
     [Fact]
@@ -135,7 +138,7 @@ public sealed class PositionNodeTests : IDisposable
         using var form = new StringContent("topic=SCHEDULE-DEVICE-METER&to=latest", Encoding.UTF8, "application/x-www-form-urlencoded");
         using var refused = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), form);
         refused.StatusCode.ShouldBe(HttpStatusCode.UnsupportedMediaType, "a page of another site can send a form");
-        (await node.Host.StoredPositionsAsync()).Values.ShouldAllBe(row => row.Incarnation == 0);
+        (await node.Host.Stored.PositionsAsync()).Values.ShouldAllBe(row => row.Incarnation == 0);
         await Should.ThrowAsync<BadArgumentsException>(() => RunAsync("set", Meter, "--to", "yesterday", "--address", node.Address));
     }
 

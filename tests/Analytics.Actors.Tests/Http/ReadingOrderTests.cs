@@ -1,12 +1,6 @@
-using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
-using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Storage;
-using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Pipeline;
 

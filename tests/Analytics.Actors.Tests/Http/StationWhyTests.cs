@@ -114,11 +114,11 @@ public sealed class StationWhyTests : IAsyncLifetime
         State(await UntilAsync("well", answer => State(answer, "modules", "peak") == "answers"), "modules", "advice").ShouldBe("misses");
         var status = await CommandRun.AtAsync(node, "cluster", "status");
         status.Lines.ShouldContain(line => line.StartsWith("- node-1: module peak: its last call failed for station ill; the newest: ")
-            && line.EndsWith("no model of it; see: analytics station ill why"));
+            && line.Contains("no model of it (") && line.EndsWith("); see: analytics station ill why"));
         var trouble = (await node.ReadAsync("/api/v1/troubles")).AsArray().ShouldHaveSingleItem()!;
         (trouble["station"]!.ToString(), trouble["of"]!.ToString(), trouble["kind"]!.ToString()).ShouldBe(("ill", "peak", "call-error"));
         var results = await CommandRun.AtAsync(node, "results", "peak");
-        results.Lines[0].ShouldMatch("Z  ill  failed: .*no model of it$");
+        results.Lines[0].ShouldMatch("Z  ill  failed: .*no model of it \\(StationWhyTests.cs:[0-9]+\\)$");
         results.Lines.ShouldContain("  well  kw 1");
         (await CommandRun.AtAsync(node, "station", "ill", "why")).Lines[0].ShouldBe(why["summary"]!.ToString());
     }

@@ -2,11 +2,8 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Kafka;
-using Analytics.Actors.Tests.Pipeline;
 
 namespace Analytics.Actors.Tests.Http;
 

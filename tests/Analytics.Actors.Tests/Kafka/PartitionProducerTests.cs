@@ -1,5 +1,4 @@
 using System.Text;
-using Analytics.Actors.Core;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Confluent.Kafka;
@@ -90,7 +89,10 @@ public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<Broke
         await producer.PrepareAsync([partition.Topic], TimeSpan.FromSeconds(10));
 
         (await producer.SendAsync(partition, new byte[1_000_001])).Result.ShouldBe(SendResult.Impossible);
-        (await producer.SendAsync(new TopicPartition("t", 7), [4])).Result.ShouldBe(SendResult.Retriable);
+        var nowhere = await producer.SendAsync(new TopicPartition("t", 7), [4]);
+        nowhere.Result.ShouldBe(SendResult.Retriable);
+        // The client says the same of a topic that was deleted: there are no partitions to add then.
+        nowhere.Error.ShouldNotBeNull().ShouldContain("it is deleted, or was made anew with fewer partitions; then");
         (await producer.SendAsync(partition, [5])).ShouldBe(new SendOutcome(SendResult.Sent, 2, null));
     }
 

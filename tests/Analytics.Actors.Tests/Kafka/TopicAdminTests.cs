@@ -31,7 +31,7 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
 
         // An embedded broker makes topics of four partitions for whoever asks for them, and has a command for all others.
         var missing = fixture.NewName("missing");
-        var command = $"an embedded broker creates it only by its own command: topic {missing} 16";
+        var command = $"an embedded broker creates it only by its own command: topic {missing} 16 (with 4 partitions it makes it when asked)";
         (await Should.ThrowAsync<TopicException>(() => admin.EnsureInternalTopicAsync(missing, 16))).Message.ShouldEndWith(command);
         (await admin.WhyNotCreatedAsync(missing, 16)).ShouldNotBeNull().ShouldEndWith(command);
         (await admin.WhyNotCreatedAsync(missing, 4)).ShouldBeNull();

@@ -4,6 +4,9 @@ namespace Analytics.Actors.Tests.Membership;
 [Trait("Category", "Slow")]
 public class LossTests
 {
+    // A busy machine is not to make it miss the other one.
+    private const string PatientWithOthers = "akka.cluster.failure-detector.acceptable-heartbeat-pause = 15 s";
+
     [Fact]
     public async Task A_node_that_is_gone_without_a_word_is_replaced_and_comes_back_by_itself()
     {
@@ -74,7 +77,7 @@ public class LossTests
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
-        var two = await members.StartAsync("two");
+        var two = await members.StartAsync("two", settings: PatientWithOthers);
         await members.AwaitShared("one", "two");
         var silence = new TaskCompletionSource();
         if (hearsOfIt) two.Store.IsAway = true;
@@ -84,6 +87,19 @@ public class LossTests
         silence.SetResult();
         await members.AwaitShared("one", "two");
         one.Log.Of("MemberRemoved").ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_node_that_loses_the_store_as_soon_as_it_is_a_member_gives_its_shards_up()
+    {
+        await using var members = new Members();
+        await members.StartAsync("one");
+        var silence = new TaskCompletionSource();
+        await members.StartAsync("two", settings: PatientWithOthers, prepare: two => two.Store.SilenceToMember = silence.Task);
+        await members.AwaitShared("one", "two");
+        await members.AwaitShared("one");
+        silence.SetResult();
+        await members.AwaitShared("one", "two");
     }
 
     [Fact]
@@ -115,11 +131,25 @@ public class LossTests
     }
 
     [Fact]
-    public async Task A_node_that_loses_its_brokers_gives_its_shards_up_unless_all_have_lost_them()
+    public async Task Shards_are_placed_again_after_whoever_placed_them_has_stopped_to()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
         var two = await members.StartAsync("two");
+        await members.AwaitShared("one", "two");
+        one.StopPlacing();
+        two.Abort();
+        await members.Events.WaitUntil(seen => Members.Owners(seen).Contains(""));
+        await members.Events.WaitUntil(seen => !Members.Owners(seen).Contains(""));
+        one.Log.All.ShouldContain(line => line.Contains("shards are run by nobody", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_node_that_loses_its_brokers_gives_its_shards_up_unless_all_have_lost_them()
+    {
+        await using var members = new Members();
+        var one = await members.StartAsync("one", settings: PatientWithOthers);
+        var two = await members.StartAsync("two", settings: PatientWithOthers);
         await members.AwaitShared("one", "two");
         two.WithoutBrokers = TimeSpan.FromMinutes(1);
         await members.AwaitShared("one");
@@ -151,7 +181,7 @@ public class LossTests
         two.WithoutBrokers = TimeSpan.Zero;
         await two.Store.Told.WaitFor(entry => entry.Member.HasBrokers);
 
-        two.Log.Of("MemberRemoved").Count.ShouldBe(1);
-        one.Log.Of("MemberRemoved").ShouldBeEmpty();
+        two.Log.Of("MemberRemoved").Count.ShouldBe(1, two.Describe());
+        one.Log.Of("MemberRemoved").ShouldBeEmpty(one.Describe());
     }
 }

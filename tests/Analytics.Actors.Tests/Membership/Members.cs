@@ -5,9 +5,7 @@ using Akka.Hosting;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
-using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Hosting;
@@ -53,11 +51,14 @@ internal sealed class Members : IAsyncDisposable
     /// <param name="settings">More of Akka's.</param>
     /// <param name="certificate">One of the user's own.</param>
     /// <param name="host">Where the others reach it.</param>
+    /// <param name="prepare">Called before it joins.</param>
     public async Task<Member> StartAsync(
-        string node, bool asksItself = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1")
+        string node, bool asksItself = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
+        Action<Member>? prepare = null)
     {
         var member = new Member(node, Database, Events, asksItself, settings, certificate ?? NodeCertificate.Make(node), host);
         members.Add(member);
+        prepare?.Invoke(member);
         member.Membership.Start();
         await member.Membership.Joined.WaitAsync(Waiting.AtMost);
         return member;
@@ -163,6 +164,9 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
 
     /// <summary>Ends the entity of a shard, and nothing else.</summary>
     public void End(int shard) => system!.ActorSelection($"/system/sharding/shards/{shard}/{shard}").Tell(PoisonPill.Instance);
+
+    /// <summary>Ends what places the shards of all, where this is the oldest member; nothing starts it again.</summary>
+    public void StopPlacing() => system!.ActorSelection("/system/sharding/shardsCoordinator").Tell(PoisonPill.Instance);
 
     /// <summary>Ends when it hears of the next node that wants to join.</summary>
     public async Task HearOfJoiningAsync()

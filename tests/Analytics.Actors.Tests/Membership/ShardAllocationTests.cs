@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Akka.Cluster.Sharding;
 using Akka.TestKit.Xunit2;
 using Analytics.Actors.Node.Membership;
 

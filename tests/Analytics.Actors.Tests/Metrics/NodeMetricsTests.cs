@@ -3,7 +3,6 @@ using System.Diagnostics.Metrics;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Tests.Bench;
@@ -85,11 +84,12 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     [Fact]
     public void Batches_quality_and_dependencies_are_counted()
     {
-        metrics.BatchCompleted(1);
-        metrics.BatchCompleted(120);
-        metrics.BatchCompleted(1_000_000);
-        metrics.BatchTimedOut();
-        metrics.BatchEmpty();
+        metrics.BatchEnded("pv_prediction", timedOut: false, 1);
+        metrics.BatchEnded("pv_prediction", timedOut: false, 120);
+        metrics.BatchEnded("SOH_model", timedOut: false, 1_000_000);
+        metrics.BatchEnded("SOH_model", timedOut: false, 0);
+        metrics.BatchEnded("SOH_model", timedOut: true, 7);
+        metrics.BatchEnded("SOH_model", timedOut: true, 0);
         metrics.BatchRevised();
         metrics.BatchRevised();
         metrics.BatchForgotten();
@@ -102,8 +102,8 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
 
         var scraped = Scrape();
         scraped.Value("batch_success_total").ShouldBe(3);
-        scraped.Value("batch_timeout_total").ShouldBe(1);
-        scraped.Value("batch_empty_total").ShouldBe(1);
+        scraped.Value("batch_timeout_total").ShouldBe(2);
+        scraped.Value("batch_empty_total").ShouldBe(2);
         scraped.Value("batch_revisions_total").ShouldBe(2);
         scraped.Value("batch_forgotten_total").ShouldBe(1);
         scraped.Value("batch_late_answers_total").ShouldBe(2);
@@ -127,9 +127,10 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
         metrics.CheckpointCommitted(0.02, 70_000, 16);
         metrics.LateItems("SCHEDULE-CAR-ORDER", 2);
         metrics.GapSkipped("PARAM", GapReason.Recreated, 500);
-        metrics.PartitionStopped(new("PARAM", 3));
+        metrics.PartitionStopped(new("PARAM", 3), "recreated");
         metrics.RecordsMissing("PARAM", 1);
-        metrics.RecordMisrouted("METER");
+        metrics.RecordMisplaced(new("METER", 1));
+        metrics.RecordMisplaced(new("METER", 2));
 
         var scraped = Scrape();
         scraped.Value("data_analysis_produce_seconds_count", "topic", "MODULE-OUTPUT-PV_PREDICTION").ShouldBe(1);
@@ -141,9 +142,60 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
         scraped.Value("data_analysis_partition_stopped", "topic", "PARAM", "partition", "3").ShouldBe(1);
         scraped.Value("data_analysis_gap_records_total", "topic", "PARAM").ShouldBe(500);
         scraped.Value("data_analysis_missing_records_total", "topic", "PARAM").ShouldBe(1);
-        scraped.Value("data_analysis_misrouted_total", "topic", "METER").ShouldBe(1);
+        scraped.Value("data_analysis_misrouted_total", "topic", "METER").ShouldBe(2);
         scraped.Value("data_analysis_memory_usage").ShouldBeInRange(1, 1_000_000, "megabytes");
         scraped.Value("process_cpu_seconds_total").ShouldBeGreaterThan(0);
+    }
+
+    [Fact]
+    public void Views_read_the_same_counts()
+    {
+        metrics.RecordsFetched("PARAM", 2);
+        metrics.RecordsFetched("PARAM", 3);
+        metrics.RecordsFetched("METER", 1);
+        metrics.CallFinished("pv_prediction", 0.25, CallOutcomeKind.Result);
+        metrics.CallFinished("pv_prediction", 0.5, CallOutcomeKind.Result);
+        metrics.CallFinished("pv_prediction", 2, CallOutcomeKind.Error);
+        metrics.DeadLettered("PARAM", "not_json");
+        metrics.DeadLettered("METER", "not_json");
+        metrics.BatchEnded("pv_prediction", timedOut: false, 3);
+        metrics.BatchEnded("pv_prediction", timedOut: false, 0);
+        metrics.BatchEnded("pv_prediction", timedOut: true, 1);
+        metrics.Uploaded("RESULTS");
+        metrics.RecordMisplaced(new("METER", 1));
+        metrics.RecordsMissing("PARAM", 1);
+        metrics.BatchRevised();
+        metrics.BatchAnswersLate(2);
+        metrics.LateItems("ORDER", 4);
+        metrics.CheckpointCommitted(0.5, 1_000, 4);
+        metrics.CheckpointCommitted(0.25, 500, 1);
+        metrics.Produced("RESULTS", 0.1);
+
+        metrics.FetchedByTopic.ShouldBe(new Dictionary<string, long> { ["PARAM"] = 5, ["METER"] = 1 }, ignoreOrder: true);
+        metrics.Calls.ShouldBe(
+            new Dictionary<(string, string), long> { [("pv_prediction", "result")] = 2, [("pv_prediction", "error")] = 1 }, ignoreOrder: true);
+        metrics.CallSecondsByModule["pv_prediction"].ShouldBe(2.75);
+        metrics.DeadLettersByReason["not_json"].ShouldBe(2);
+        metrics.BatchesByModule[("pv_prediction", false)].ShouldBe(2);
+        (metrics.BatchesCompleted, metrics.BatchesTimedOut).ShouldBe((2, 1));
+        metrics.UploadsByTopic["RESULTS"].ShouldBe(1);
+        metrics.MisplacedByPartition[new("METER", 1)].ShouldBe(1);
+        (metrics.Missing, metrics.Revisions, metrics.LateAnswers, metrics.LateOrders, metrics.OutputsSent).ShouldBe((1, 1, 2, 4, 1));
+        (metrics.Checkpoints, metrics.CheckpointBytes, metrics.CheckpointSeconds).ShouldBe((2, 1_500, 0.75));
+    }
+
+    [Fact]
+    public void What_was_given_out_stays_as_it_was_while_the_loops_count_on()
+    {
+        var before = (metrics.FetchedByTopic, metrics.UploadsByTopic, metrics.BatchesByModule, metrics.MisplacedByPartition);
+
+        metrics.RecordsFetched("PARAM", 2);
+        metrics.Uploaded("RESULTS");
+        metrics.BatchEnded("pv_prediction", timedOut: false, 1);
+        metrics.RecordMisplaced(new("METER", 1));
+
+        new[] { before.FetchedByTopic.Count, before.UploadsByTopic.Count, before.BatchesByModule.Count, before.MisplacedByPartition.Count }
+            .ShouldAllBe(count => count == 0);
     }
 
     [Fact]
@@ -213,7 +265,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     public void Two_nodes_in_one_process_do_not_count_for_each_other()
     {
         using var other = new NodeMetrics();
-        other.BatchTimedOut();
+        other.BatchEnded("pv_prediction", timedOut: true, 1);
         Scrape().Value("batch_timeout_total").ShouldBe(0);
     }
 
@@ -256,7 +308,8 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
             metrics.Produced("PARAM", 0.01);
             metrics.Lag("PARAM", 3, 100);
             metrics.WindowCache(new ShardId(1), "PARAM", 100);
-            metrics.BatchCompleted(12);
+            metrics.BatchEnded("pv_prediction", timedOut: false, 12);
+            metrics.Uploaded("MODULE-OUTPUT-PV_PREDICTION");
             metrics.CheckpointCommitted(0.01, 1000, 4);
         }
 
@@ -284,7 +337,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     {
         metrics.RecordsApplied("odd \" \\ \n topic", 1);
         metrics.CallFinished("pv_prediction", 0.2, CallOutcomeKind.Result);
-        metrics.BatchCompleted(5);
+        metrics.BatchEnded("pv_prediction", timedOut: false, 5);
         metrics.ShardOwned(new ShardId(1), new Epoch(3));
         using var promtool = Process.Start(
             new ProcessStartInfo("promtool", "check metrics") { RedirectStandardInput = true, RedirectStandardError = true, RedirectStandardOutput = true })!;

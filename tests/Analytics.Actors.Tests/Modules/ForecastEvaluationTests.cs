@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Workshop.Replay;
 using Xunit.Abstractions;
 
@@ -7,36 +7,42 @@ namespace Analytics.Actors.Tests.Modules;
 /// <summary>The accuracy that load_prediction promises, on the published data.</summary>
 public class ForecastEvaluationTests(ITestOutputHelper output)
 {
+    private static StudyRequest Request => new(SharedData.Path("data"), "", _ => { });
+
     [SharedDataFact]
     public void The_forecast_keeps_its_accuracy_on_Melbourne()
     {
-        var report = ForecastEvaluation.Run(SharedData.Path("data"));
-        output.WriteLine(report.ToText());
-        report.Stations.Count.ShouldBe(37);
-        report.Hours.ShouldBe(879);
-        report.Mae[0].ShouldBeLessThanOrEqualTo(28.9);
-        report.Wape[0].ShouldBeLessThanOrEqualTo(0.67);
+        var report = ForecastEvaluation.Run(Request);
+        output.WriteLine(report.ToText(perStation: false));
+        report.Stations.Select(row => row.Station).Distinct().Count().ShouldBe(37);
+        report.Says.ShouldContain("879 hours");
+        double[] mae = [.. report.Rows.Select(row => row.Values[0])], wape = [.. report.Rows.Select(row => row.Values[1])];
+        mae[0].ShouldBeLessThanOrEqualTo(28.9);
+        wape[0].ShouldBeLessThanOrEqualTo(0.67);
 
         // Medians forecast too little; this says by how much at most. Yesterday's curve has no such bias.
-        report.Bias[0].ShouldBeInRange(-0.15, 0);
-        report.Bias[2].ShouldBe(0, 0.03);
+        report.Rows[0].Values[2].ShouldBeInRange(-0.15, 0);
+        report.Rows[2].Values[2].ShouldBe(0, 0.03);
 
         // The naive forecasts are what others measured on the same data: the protocol is the same.
-        report.Mae[2].ShouldBe(33.78, 0.005);
-        report.Wape[2].ShouldBe(0.772, 0.001);
-        report.Mae[3].ShouldBe(36.71, 0.005);
-        report.Wape[3].ShouldBe(0.834, 0.001);
-        for (var naive = 1; naive < report.Mae.Count; naive++) report.Mae[0].ShouldBeLessThan(report.Mae[naive]);
+        mae[2].ShouldBe(33.78, 0.005);
+        wape[2].ShouldBe(0.772, 0.001);
+        mae[3].ShouldBe(36.71, 0.005);
+        wape[3].ShouldBe(0.834, 0.001);
+        mae.Skip(1).ShouldAllBe(naive => naive > mae[0]);
     }
 
     [SharedDataFact]
     public void The_report_says_the_same_as_text_and_as_JSON()
     {
-        var report = ForecastEvaluation.Run(SharedData.Path("data"), ["0", "34"]);
-        using var json = JsonDocument.Parse(report.ToJson());
-        var mae = json.RootElement.GetProperty("methods").GetProperty("load_prediction").GetProperty("mae").GetDouble();
-        mae.ShouldBe((report.Stations[0].Mae[0] + report.Stations[1].Mae[0]) / 2, 1e-5);
-        json.RootElement.GetProperty("stations").GetArrayLength().ShouldBe(2);
-        report.ToText(perStation: true).Split('\n').Count(line => line.StartsWith("34 ", StringComparison.Ordinal)).ShouldBe(1);
+        var report = ForecastEvaluation.Run(Request with { Melbourne = ["0", "34"] });
+        var json = new JsonObject();
+        report.AddTo(json);
+        var stations = json["stations"]!.AsArray();
+        stations.Select(station => (string?)station!["stationId"]).ShouldBe(["0", "34"]);
+        double Mae(JsonNode of) => (double)of["methods"]!["load_prediction"]!["mae"]!;
+        Mae(json).ShouldBe((Mae(stations[0]!) + Mae(stations[1]!)) / 2, 1e-5);
+        ((int)json["hours"]!, (string?)json["unit"]).ShouldBe((879, "kWh"));
+        report.ToText(perStation: true).Split('\n').Count(line => line.StartsWith("34 ", StringComparison.Ordinal)).ShouldBe(report.Rows.Count);
     }
 }

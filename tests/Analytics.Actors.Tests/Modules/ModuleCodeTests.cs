@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -15,6 +16,18 @@ public sealed class ConfigurableModule(ModuleSettings settings) : SynchronousMod
 
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) =>
         ModuleResult.Write(writer => writer.WriteString("settings", settings.ToString()));
+}
+
+/// <summary>A module that needs a library of its own, and not before its first call.</summary>
+public sealed class LateModule(ModuleSettings? settings) : SynchronousModule
+{
+    public override string Name => "late";
+
+    public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
+    {
+        var library = typeof(Should).Assembly.GetName().Name;
+        return ModuleResult.Write(writer => writer.WriteString("library", $"{library}, {settings?.Hours}"));
+    }
 }
 
 /// <summary>Where the pipeline says that code is, and what a node makes of it: nothing but what its own file allows.</summary>
@@ -118,6 +131,32 @@ public sealed class ModuleCodeTests : IDisposable
         result.Element()!.Value.GetProperty("settings").GetString().ShouldBe("ModuleSettings { Hours = 3, Price = 0.5, Name = x }");
         // Of its own copy of the assembly, but with this process's IModule.
         module.ShouldNotBeOfType<ConfigurableModule>();
+    }
+
+    [Fact]
+    public async Task A_library_is_found_however_late_a_module_first_needs_it()
+    {
+        var module = Make(typeof(LateModule), """{"hours": 3}""");
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        var result = await module.CallAsync(JsonInput.Of("{}"), CancellationToken.None);
+        result.Element()!.Value.GetProperty("library").GetString().ShouldBe("Shouldly, 3");
+    }
+
+    [Fact]
+    public void An_assembly_goes_when_no_module_of_it_is_used_any_more()
+    {
+        var module = Unused();
+        for (var round = 0; round < 10 && module.IsAlive; round++)
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
+        module.IsAlive.ShouldBeFalse();
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        WeakReference Unused() => new(Make(typeof(UserModule), null).GetType().Assembly);
     }
 
     [Theory]

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Modules;
 using FsCheck;
 using FsCheck.Fluent;

@@ -11,7 +11,7 @@ public class StudyTests
     [SharedDataFact]
     public async Task The_solar_forecast_keeps_its_accuracy()
     {
-        var report = (StudyTable)await SolarEvaluation.RunAsync(Request, CancellationToken.None);
+        var report = await SolarEvaluation.RunAsync(Request, CancellationToken.None);
         report.Columns.ShouldBe(["florida", "colorado"]);
         report.Rows[0].Values[0].ShouldBeLessThanOrEqualTo(0.22);
         report.Rows[0].Values[1].ShouldBeLessThanOrEqualTo(0.225);
@@ -23,7 +23,7 @@ public class StudyTests
     [SharedDataFact]
     public async Task The_fees_earn_more_than_a_flat_one_and_lower_the_peaks_however_drivers_answer()
     {
-        var report = (StudyTable)await PriceEvaluation.RunAsync(Request, CancellationToken.None);
+        var report = await PriceEvaluation.RunAsync(Request, CancellationToken.None);
         for (var column = 0; column < report.Columns.Count; column += 2)
         {
             report.Rows[0].Values[column].ShouldBeGreaterThan(1.04, report.Columns[column]);
@@ -34,7 +34,7 @@ public class StudyTests
     [SharedDataFact]
     public async Task The_fans_take_a_third_less_than_a_thermostats_and_no_host_passes_its_limit()
     {
-        var report = (StudyTable)await ThermalEvaluation.RunAsync(Request with { Melbourne = ["7", "13"] }, CancellationToken.None);
+        var report = await ThermalEvaluation.RunAsync(Request with { Melbourne = ["7", "13"] }, CancellationToken.None);
         report.Stations.Count.ShouldBe(2);
         report.Rows[0].Values[0].ShouldBeLessThan(0.67);
         report.Rows[0].Values[1].ShouldBeLessThan(55);

@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Tests.Pipeline;
 

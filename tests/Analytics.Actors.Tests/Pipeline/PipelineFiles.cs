@@ -11,7 +11,7 @@ internal static class PipelineFiles
 {
     private static readonly JsonDocumentOptions WithComments = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    public static string Folder { get; } = Path.Combine(FindRoot(), "cluster-config");
+    public static string Folder { get; } = Path.Combine(Repository.Root, "cluster-config");
     public static string Default { get; } = Path.Combine(Folder, "pipeline.json");
 
     public static JsonObject DefaultJson() => (JsonObject)JsonNode.Parse(File.ReadAllBytes(Default), documentOptions: WithComments)!;
@@ -63,13 +63,6 @@ internal static class PipelineFiles
         using var error = new StringWriter();
         var exitCode = ConfigCheck.Run(file, null, json, output, error);
         return new CheckRun(file, exitCode, output.ToString(), error.ToString());
-    }
-
-    private static string FindRoot()
-    {
-        var directory = new DirectoryInfo(AppContext.BaseDirectory);
-        while (directory is not null && !File.Exists(Path.Combine(directory.FullName, "Analytics.Actors.sln"))) directory = directory.Parent;
-        return directory?.FullName ?? throw new DirectoryNotFoundException("Analytics.Actors.sln is in no folder above the tests");
     }
 }
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Tests.Windows;
 

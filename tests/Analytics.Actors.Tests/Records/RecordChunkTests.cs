@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tests.Bench;
-using Shouldly;
 
 namespace Analytics.Actors.Tests.Records;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tests.Windows;
 
 namespace Analytics.Actors.Tests.Records;

@@ -189,6 +189,7 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("time,x\r2023-04-01 00:00:00,5\r2023-04-01 01:00:00,6\r", "utf-8")]
     [InlineData("time,x\n2023-04-01 00:00:00,5\n\uFEFFtime,x\n2023-04-01 01:00:00,6\n,,,\n", "utf-8")]
     [InlineData("\n站,x\n2023-04-01 00:00:00,5\n2023-04-01 01:00:00,6\n", "utf-16")]
+    [InlineData("  \n,,\ntime;x;note\n2023-04-01 00:00:00;5;7\" screen\n,,,\n2023-04-01 01:00:00;6;\n", "utf-8")]
     public void Measurements_are_read_as_a_spreadsheet_saves_them(string text, string way)
     {
         Write("plain.csv", Saved(text, way));

@@ -67,6 +67,14 @@ public sealed class PostgreSqlServer : IDisposable
 
     public string NewSchema() => Schema($"test_{Guid.NewGuid():n}");
 
+    /// <summary>Makes a schema, and connects to it as often as it is called, each time under the same name: a store finds other nodes by it.</summary>
+    internal Func<PostgreSqlCheckpointStore> NewDatabase()
+    {
+        var name = $"test_{Guid.NewGuid():n}";
+        var address = PostgreSqlAddress.Parse($"{Schema(name)};Application Name={name}");
+        return () => new PostgreSqlCheckpointStore(address, Patient);
+    }
+
     /// <summary>Runs a statement as an administrator, in no schema of a test; returns its first value.</summary>
     public object? Execute(string sql)
     {

@@ -19,7 +19,7 @@ public class SuggestedTopicTests
 
     private static readonly Lazy<ILookup<string, RecordedLine>> Fleet = new(() =>
     {
-        using var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, Stations = 40, BadRecordEveryMs = 20_000, RecordsPerSecond = 200 });
+        var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, Stations = 40, BadRecordEveryMs = 20_000, RecordsPerSecond = 200 });
         return fleet.Next(StartMs + 2 * MinuteMs)
             .Select((record, number) => new RecordedLine(number, record.Topic, record.Value) { TimestampMs = record.TimestampMs })
             .ToLookup(record => record.Topic!);
@@ -193,6 +193,15 @@ public class SuggestedTopicTests
         (topic.Shape, topic.Grid?.Keys, topic.Grid?.KeyedSeries.Single().Source).ShouldBe((ShapeKind.Grid, "guns.gunNo", "guns.powerKw"), text);
     }
 
+    [Theory]
+    [InlineData("""{"sentBy":"O","depots":[{"name":"D1","at":"AT","temperature":4,"chargers":[{"guns":[{"nr":1,"kw":5}]}]}]}""")]
+    [InlineData("""{"depotId":"D1","at":"AT","temperature":4,"chargers":[{"guns":[{"nr":1,"kw":5}]}]}""")]
+    public void A_list_that_no_window_holds_is_named(string value)
+    {
+        var (text, _, _) = Propose("T", 20, (hour, _) => value.Replace("AT", Utc(StartMs + hour * HourMs), StringComparison.Ordinal));
+        text.ShouldMatch("// (not sure: no member names a station; if what \"depots\" lists does, that is the \"envelope\"|Rows of numbers, without chargers: )");
+    }
+
     [Fact]
     public void What_cannot_be_used_and_what_is_not_sure_stands_in_the_comments()
     {
@@ -201,6 +210,14 @@ public class SuggestedTopicTests
         text.ShouldContain("// 36 of 40 records can be used; 4 with no-id");
         text.ShouldContain("3 stations, in 36 of 40 items; 4 had none; not sure: no member is called a station's id");
         text.ShouldContain("\"value\" // not sure: a number in some items, a text in others");
+    }
+
+    [Fact]
+    public void What_a_window_refuses_is_not_said_to_be_of_use()
+    {
+        var (text, _, _) = Propose("T", 20, (hour, _) =>
+            $$"""{"siteId":"S{{hour % 2}}","time":"{{Utc(StartMs + hour * HourMs)}}{{(hour % 10 == 8 ? " Uhr" : "")}}","state":"idle"}""");
+        text.ShouldContain("// 18 of 20 records can be used; 2 with bad-time");
     }
 
     [Fact]

@@ -8,7 +8,6 @@ using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Pipeline;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Tests.Telemetry;

@@ -9,13 +9,11 @@ namespace Analytics.Actors.Tests.Tidy;
 /// </summary>
 public partial class DocumentLinkTests
 {
-    private static readonly string Root = FindRoot();
-
     [Fact]
     public void Every_relative_link_of_the_documents_leads_somewhere()
     {
         var documents = Documents().ToList();
-        documents.Select(document => Path.GetRelativePath(Root, document)).ShouldContain("README.md");
+        documents.Select(document => Path.GetRelativePath(Repository.Root, document)).ShouldContain("README.md");
         var broken = documents.SelectMany(document => Broken(document, File.ReadAllText(document))).ToList();
         broken.ShouldBeEmpty("correct the link, or the document that should be there:\n" + string.Join('\n', broken));
     }
@@ -31,7 +29,7 @@ public partial class DocumentLinkTests
     [InlineData("# A heading\n[x](#another-heading)", "#another-heading")]
     [InlineData("[x](README.md#no-such-heading)", "README.md#no-such-heading")]
     public void A_link_that_leads_nowhere_is_found(string text, string link) =>
-        Broken(Path.Combine(Root, "document.md"), text).ShouldHaveSingleItem().ShouldContain($"\"{link}\"");
+        Broken(Path.Combine(Repository.Root, "document.md"), text).ShouldHaveSingleItem().ShouldContain($"\"{link}\"");
 
     [Theory]
     [InlineData("[x](LICENSE), [y](src), [z](<src/Analytics.Actors.Core/>)")]
@@ -42,14 +40,14 @@ public partial class DocumentLinkTests
     [InlineData("## Who `knows` what? (1, 2)\n[x](#who-knows-what-1-2)")]
     [InlineData("# Same\n# Same\n[x](#same), [y](#same-1)")]
     public void What_leads_somewhere_or_is_no_link_of_ours_is_left_alone(string text) =>
-        Broken(Path.Combine(Root, "document.md"), text).ShouldBeEmpty();
+        Broken(Path.Combine(Repository.Root, "document.md"), text).ShouldBeEmpty();
 
     private static IEnumerable<string> Broken(string document, string text)
     {
         var prose = WithoutCode(text);
         foreach (var target in Links(prose).Distinct())
         {
-            if (Wrong(document, prose, target) is { } reason) yield return $"{Path.GetRelativePath(Root, document)}: \"{target}\": {reason}";
+            if (Wrong(document, prose, target) is { } reason) yield return $"{Path.GetRelativePath(Repository.Root, document)}: \"{target}\": {reason}";
         }
     }
 
@@ -59,7 +57,7 @@ public partial class DocumentLinkTests
         if (target.StartsWith('/')) return "must be relative to the document: it would lead to the site's root, not the repository's";
         var parts = target.Split('#', 2);
         var path = parts[0].Length == 0 ? document : Path.GetFullPath(Path.Combine(Path.GetDirectoryName(document)!, Uri.UnescapeDataString(parts[0])));
-        if (path != Root && !path.StartsWith(Root + Path.DirectorySeparatorChar, StringComparison.Ordinal)) return "leads out of the repository";
+        if (Path.GetRelativePath(Repository.Root, path).StartsWith("..", StringComparison.Ordinal)) return "leads out of the repository";
         if (parts[0].Length > 0 && !Exists(path)) return "there is no such file or folder";
         if (parts.Length == 1 || !path.EndsWith(".md", StringComparison.Ordinal)) return null;
         var headings = Anchors(parts[0].Length == 0 ? prose : WithoutCode(File.ReadAllText(path)));
@@ -69,8 +67,8 @@ public partial class DocumentLinkTests
     // Names are compared letter by letter also where the file system would not.
     private static bool Exists(string path)
     {
-        var current = Root;
-        foreach (var name in Path.GetRelativePath(Root, path).Split(Path.DirectorySeparatorChar, StringSplitOptions.RemoveEmptyEntries))
+        var current = Repository.Root;
+        foreach (var name in Path.GetRelativePath(Repository.Root, path).Split(Path.DirectorySeparatorChar, StringSplitOptions.RemoveEmptyEntries))
         {
             if (name == ".") continue;
             if (!Directory.Exists(current) || !Directory.EnumerateFileSystemEntries(current).Any(entry => Path.GetFileName(entry) == name)) return false;
@@ -134,7 +132,7 @@ public partial class DocumentLinkTests
     private static IEnumerable<string> Documents()
     {
         string[] passedOver = ["bin", "obj", "node_modules", "TestResults"];
-        var open = new Stack<string>([Root]);
+        var open = new Stack<string>([Repository.Root]);
         while (open.TryPop(out var folder))
         {
             foreach (var document in Directory.EnumerateFiles(folder, "*.md")) yield return document;
@@ -144,18 +142,6 @@ public partial class DocumentLinkTests
                 if (!name.StartsWith('.') && !passedOver.Contains(name)) open.Push(inside);
             }
         }
-    }
-
-    private static string FindRoot()
-    {
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(folder.FullName, "Analytics.Actors.sln")))
-        {
-            folder = folder.Parent
-                ?? throw new InvalidOperationException("These tests run inside the repository: there is no Analytics.Actors.sln above them.");
-        }
-
-        return folder.FullName;
     }
 
     [GeneratedRegex("""\]\((?<target><[^>\n]*>|[^\s)]+)(\s+"[^"]*")?\)""")]

@@ -32,6 +32,17 @@ public partial class FloorTests
             .ShouldBeEmpty("move what both need into the lower folder, or to a new one below them");
     }
 
+    [Fact]
+    public void Every_folder_with_code_stands_in_the_table_of_rooms()
+    {
+        var lines = File.ReadAllLines(Path.Combine(Repository.Root, "src", "ARCHITECTURE.md"));
+        var folders = Repository.Files("src", "*.cs").Select(file => Repository.Relative(file).Split('/')).Where(path => path.Length > 3)
+            .Select(path => (Project: path[1], Folder: path[2])).Distinct();
+        folders.Where(room => !lines.Any(line => line.StartsWith("| [", StringComparison.Ordinal) && line.Contains($"]({room.Project})", StringComparison.Ordinal)
+                && Regex.IsMatch(line, $@"\b{room.Folder}\b")))
+            .ShouldBeEmpty("name it in the row of its project in src/ARCHITECTURE.md, behind those that it uses");
+    }
+
     // A folder within another one is a part of it.
     private static bool IsBetweenFolders(string circle) =>
         Steps().Matches(circle).SelectMany(step => (string[])[step.Groups[1].Value, step.Groups[2].Value]).Distinct().Count() > 1;

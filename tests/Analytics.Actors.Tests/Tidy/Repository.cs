@@ -1,11 +1,10 @@
-using Analytics.Actors.Node.Configuration;
-
 namespace Analytics.Actors.Tests;
 
 /// <summary>Finds the repository's files from where the tests run.</summary>
 internal static class Repository
 {
-    public static string Root { get; } = Find();
+    public static string Root { get; } =
+        SharedData.Checkout ?? throw new DirectoryNotFoundException("Analytics.Actors.sln is in no folder above the tests");
 
     /// <summary>Files below a folder of the repository, without what a build makes.</summary>
     public static IEnumerable<string> Files(string folder, string pattern)
@@ -18,11 +17,4 @@ internal static class Repository
     }
 
     public static string Relative(string file) => Path.GetRelativePath(Root, file).Replace(Path.DirectorySeparatorChar, '/');
-
-    private static string Find()
-    {
-        var directory = new DirectoryInfo(AppContext.BaseDirectory);
-        while (directory is not null && !File.Exists(Path.Combine(directory.FullName, "Analytics.Actors.sln"))) directory = directory.Parent;
-        return directory?.FullName ?? throw new DirectoryNotFoundException("Analytics.Actors.sln is in no folder above the tests");
-    }
 }

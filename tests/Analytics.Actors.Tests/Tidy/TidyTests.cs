@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tests.Tidy;
 

@@ -37,6 +37,24 @@ public sealed class PipelineRunTests : IDisposable
         run.ResultsOf("sum").Select(result => result.GetProperty("sum").GetDouble()).ShouldBe([3, 3]);
     }
 
+    [Theory]
+    [InlineData("at")]
+    [InlineData("reading.meter.at")]
+    public async Task A_time_orders_items_and_chooses_their_batch_wherever_it_stands_in_them(string path)
+    {
+        await File.WriteAllTextAsync(file, $$"""
+            {
+              "topics": { "A": { "envelope": "list", "time": "{{path}}", "orderBy": "{{path}}", "fields": ["a"] } },
+              "modules": { "sum": { "topics": ["A"], "batch": { "kind": "window", "length": "1min" } } }
+            }
+            """);
+        var run = await PipelineRun.OfAsync(file, $"[{Item(2, "2025-11-04T03:07:20Z")}, {Item(1, "2025-11-04T03:07:10Z")}]", new Sum());
+        run.ResultsOf("sum").ShouldHaveSingleItem().GetProperty("sum").GetDouble().ShouldBe(2);
+        run.UploadsOf("sum").ShouldHaveSingleItem().GetProperty("batch_id").GetString().ShouldBe("A:2025-11-04T03:07:00Z");
+
+        static string Item(int a, string at) => $$"""{"stationId": "S1", "a": {{a}}, "at": "{{at}}", "reading": {"meter": {"at": "{{at}}"} } }""";
+    }
+
     [Fact]
     public async Task A_wrong_pipeline_or_record_is_told()
     {

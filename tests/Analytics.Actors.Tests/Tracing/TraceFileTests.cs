@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Tracing;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.Workloads;
@@ -150,10 +149,10 @@ public sealed class BenchVerbTests
     [Fact]
     public void A_log_notices_a_record_that_is_missing_or_applied_twice()
     {
-        var log = new BenchLog([]);
+        var partition = new TopicPartition("METER", 3);
+        var log = new BenchLog([partition], _ => partition);
         var workload = new ScaleWorkload(1);
-        TopicPartition partition = default;
-        for (var number = 0; number < 3; number++) partition = log.Add(workload.At(number), hasPart: number != 1);
+        for (var number = 0; number < 3; number++) log.Add(workload.At(number), hasPart: number != 1);
         (log.Records, log.Parts).ShouldBe((3, 2));
         AppliedMark Applied(params int[] offsets)
         {

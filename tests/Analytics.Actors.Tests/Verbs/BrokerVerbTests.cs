@@ -36,6 +36,12 @@ public sealed class BrokerVerbTests
         (await run.WaitAsync(Waiting.AtMost)).ShouldBe(0);
     }
 
+    [Theory]
+    [InlineData(BrokerVerb.UsualPort, "where nodes and verbs look by themselves")]
+    [InlineData(18_100, "KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:18100")]
+    public void Where_it_is_found_is_said_for_the_port_that_it_has(int port, string expected) =>
+        BrokerVerb.KnownAt($"127.0.0.1:{port}", port).ShouldContain(expected);
+
     private sealed class FlushedText : StringWriter
     {
         public TaskCompletionSource Flushed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

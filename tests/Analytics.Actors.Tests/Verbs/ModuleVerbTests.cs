@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using System.Xml.Linq;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Cli;
@@ -165,9 +166,25 @@ public sealed class ModuleVerbTests : IDisposable
         await File.WriteAllTextAsync(pipeline, text);
         var run = await CommandRun.RunAsync("modules", "new", "extra", "--csharp", "--pipeline", pipeline);
         run.Code.ShouldBe(0, run.Error);
+        run.Output.ShouldNotContain("analytics demo", customMessage: "its stations do not send T");
         var configured = PipelineFiles.Valid(await File.ReadAllTextAsync(pipeline));
         configured.Modules["extra"].Code.ShouldBe(ModuleCode.TryParse("csharp:Extra/bin/Extra.dll#Modules.Extra"));
         configured.Modules["extra"].Topics.ShouldBe(["T"]);
+    }
+
+    [Fact]
+    public async Task The_test_of_a_module_in_csharp_has_all_that_lies_beside_a_node()
+    {
+        (await CommandRun.RunAsync("modules", "new", "extra", "--csharp", "--pipeline", pipeline)).Code.ShouldBe(0);
+        var tests = Path.Combine(folder, "modules", "Extra.Tests");
+        var project = XDocument.Load(Path.Combine(tests, "Extra.Tests.csproj"));
+        var program = Path.GetFullPath(Path.Combine(tests, project.Descendants("Analytics").Single().Value));
+        // What the test finds beside itself, by which modules of other kinds run in it.
+        foreach (var (place, pattern) in new[] { ("python", "analytics_worker.py"), ("cluster-config/modules", "Analytics.Actors.Samples.dll") })
+        {
+            File.Exists(Path.Combine(program, place, pattern)).ShouldBeTrue();
+            project.Descendants("None").ShouldContain(item => item.Attribute("LinkBase")!.Value == place && item.Attribute("Include")!.Value.StartsWith($"$(Analytics)/{place}/"));
+        }
     }
 
     [Fact]

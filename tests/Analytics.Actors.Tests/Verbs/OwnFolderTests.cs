@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Demo;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tests.CommandLines;
 

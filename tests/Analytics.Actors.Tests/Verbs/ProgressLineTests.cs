@@ -1,5 +1,4 @@
 using Analytics.Actors.Tests.Hosting;
-using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tests.CommandLines;

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Terminal;
 
@@ -84,6 +85,10 @@ public class ScreenTests
         var name = OwnName.Of(script, tool, "/usr/bin:/usr/local/bin");
         HelpText.AsTyped("it is down: analytics cluster status", name).ShouldBe($"it is down: {typed}");
         HelpText.AsTyped("/var/lib/analytics node.json, group analytics: nothing", name).ShouldBe("/var/lib/analytics node.json, group analytics: nothing");
+
+        // So does whatever a verb shows of a node's answer.
+        var look = new Look(new Desk(TimeProvider.System, false) { Program = name }, new Command("sources"));
+        look.Fit("METERS  STOPPED: trimmed. Say where to go on: analytics cluster status").ShouldBe($"METERS  STOPPED: trimmed. Say where to go on: {typed}");
     }
 
     [Theory]

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.Kafka;
-using Analytics.Actors.Tool.Cli;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Tests.CommandLines;
@@ -158,7 +157,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
             {"topic": "{{output}}", "partition": 1, "timestamp": 1762225201000, "value": {"batch_id": "METERS:0:1", "module": "peak_power", {{Stamp}}, "results": [{"peakKw": 5, "station_id": "S4"}], "stations_count": 1, "expected_count": 4, "failed": [], "missing": [], "revision": 2} }
             {"topic": "{{output}}", "partition": 2, "timestamp": 1762225202000, "value": {"station_id": "S1", "module": "peak_power", "output": {"peakKw": 8}, {{Stamp}} } }
             {"topic": "{{output}}", "partition": 2, "timestamp": 1762225203000, "value": {"somebody": "else's"} }
-            {"topic": "{{output}}", "partition": 2, "timestamp": 1762225204000, "value": {"station_id": "S5", "module": "peak_power", "output": {"peakKw": 9}, {{Stamp}}, "window": {"start": "2025-11-04T03:00:00Z", "end": "2025-11-04T03:01:00Z", "revision": 2} } }
+            {"topic": "{{output}}", "partition": 2, "timestamp": 1762225204000, "value": {"station_id": "S5", "module": "peak_power", "output": {"peakKw": 1, "peakKw": 9}, {{Stamp}}, "window": {"start": "2025-11-04T03:00:00Z", "end": "2025-11-04T03:01:00Z", "revision": 2} } }
             """))).Code.ShouldBe(0);
         run = await RunAsync("results", "peak_power");
         run.Code.ShouldBe(0, run.Error);

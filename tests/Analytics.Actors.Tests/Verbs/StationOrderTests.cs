@@ -2,7 +2,6 @@ using System.Net;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Node.Configuration;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Tests.Windows;
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Tests.Records;
 

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Defects;
 using Analytics.Actors.Tests.Hosting;
 using Analytics.Actors.Tests.Kafka;

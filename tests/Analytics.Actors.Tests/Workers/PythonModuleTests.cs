@@ -2,12 +2,10 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
-using Analytics.Actors.Tests.Configuration;
 using Analytics.Actors.Tests.Kafka;
 using Microsoft.Extensions.Logging;
 
@@ -117,6 +115,17 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("import os\nos._exit(7)", "it ended with exit code 7")]
     public async Task What_cannot_be_loaded_is_told_with_the_reason(string code, string expected) =>
         (await LoadAsync(code)).ShouldNotBeNull().ShouldContain(expected);
+
+    [Fact]
+    public async Task Code_that_does_not_load_anew_leaves_what_runs_and_warns_of_nothing()
+    {
+        await using var module = Load("def f(station_id, module_input):\n    return {'is': 1}\n");
+        (await CallAsync(module)).ShouldBe("""{"is":1}""");
+        await File.WriteAllTextAsync(Path.Combine(folder, "m.py"), "import absent\n");
+        (await loader!.ReloadAsync(module.Name)).ShouldNotBeNull().ShouldContain("No module named 'absent'");
+        (await CallAsync(module)).ShouldBe("""{"is":1}""");
+        warnings.ShouldBeEmpty();
+    }
 
     [Fact]
     public async Task A_function_is_one_that_the_file_itself_has()

@@ -1,9 +1,7 @@
 using System.Diagnostics;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Node.Modules;
@@ -65,8 +63,7 @@ internal sealed class Analyst(NodeHost node, StationFinder stations, int callsMa
             }
             catch (Exception failure)
             {
-                outcome = new CallOutcome(CallOutcomeKind.Error, default,
-                    failure is Workers.ModuleCallException ? failure.Message : $"{failure.GetType().Name}: {failure.Message}");
+                outcome = Workers.RaisedInCode.Outcome(failure);
             }
 
             if (activity is not null) Traces.EndCall(activity, outcome);

@@ -8,7 +8,7 @@ internal sealed class GridScenario : InProcessScenario
 {
     public override string Name => "grid";
 
-    public override string Description => "hourly pushes of 69.6 KB decoded and stored, against reading their tokens and numbers";
+    public override string Description => "hourly pushes of 69.7 KB decoded and stored, against reading their tokens and numbers";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {

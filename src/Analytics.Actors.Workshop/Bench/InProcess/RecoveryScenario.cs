@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench.InProcess;

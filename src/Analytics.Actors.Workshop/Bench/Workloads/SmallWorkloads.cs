@@ -1,4 +1,5 @@
-using System.Text;
+using System.Globalization;
+using System.Text.Unicode;
 using Analytics.Actors.Tool.Demo;
 
 namespace Analytics.Actors.Workshop.Bench.Workloads;
@@ -19,9 +20,11 @@ internal sealed class Uc2Workload(int stations = 1_000, WorkloadOptions? options
     {
         var station = (int)(number % Stations);
         var timeMs = Options.StartMs + (number * 1_000 / Stations);
-        Text.Add("{\"identifier\":\""u8).Add(StationNumber(station)).Add("\",\"timestamp\":"u8).Add(timeMs)
-            .Add(",\"valueInW\":"u8).Decimal(1_000 + (long)(Draw(number, 1) % 99_000), 2).Add("}"u8);
-        return new WorkloadRecord(Topic, Encoding.ASCII.GetBytes(StationId(station)), timeMs, Text.Take());
+        var watts = new decimal(1_000 + (int)(Draw(number, 1) % 99_000), 0, 0, false, 2);
+        Utf8.TryWrite(
+            Text, CultureInfo.InvariantCulture,
+            $$"""{"identifier":"{{StationNumber(station)}}","timestamp":{{timeMs}},"valueInW":{{watts}}}""", out var length);
+        return Record(Topic, StationId(station), timeMs, Text[..length]);
     }
 
     public override string Pipeline(bool keyed) =>
@@ -48,7 +51,6 @@ internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions?
 {
     public const string Topic = "SHUFFLE-RECORD", Module = "shuffle_consumer";
     public const int RecordBytes = 1_024;
-    public const double Selectivity = 0.2, OutputRate = 0.1;
 
     public override string Name => "shuffle";
 
@@ -59,24 +61,21 @@ internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions?
         var timeMs = Options.StartMs + (number / 100);
         // One consumer a record, of those that match; the others' keys spread over the partitions in the same way.
         var station = (int)(Draw(number, 1) % (ulong)Stations);
-        Text.Add("{\"matches\":["u8);
-        if (number % 5 == 0)
+        var length = 0;
+        if (number % 5 != 0) Utf8.TryWrite(Text, $$"""{"matches":[],"data":""", out length);
+        else
         {
-            Text.Add("{\"stationId\":\""u8).Add(StationNumber(station)).Add("\",\"number\":"u8).Add(number)
-                .Add(",\"output\":"u8).Add(number % 50 == 0 ? "true"u8 : "false"u8).Add("}"u8);
+            Utf8.TryWrite(
+                Text, CultureInfo.InvariantCulture,
+                $$"""{"matches":[{"stationId":"{{StationNumber(station)}}","number":{{number}},"output":{{(number % 50 == 0 ? "true" : "false")}}}],"data":""",
+                out length);
         }
 
-        Text.Add("],\"data\":\""u8);
-        var draw = Draw(number, 2);
-        while (Text.Length < RecordBytes - 2)
-        {
-            var width = Math.Min(19, RecordBytes - 2 - Text.Length);
-            Text.Digits((long)(draw >> 1), width);
-            draw = Noise.Mix(draw);
-        }
-
-        Text.Add("\"}"u8);
-        return new WorkloadRecord(Topic, Encoding.ASCII.GetBytes(StationId(station)), timeMs, Text.Take());
+        Text[length++] = (byte)'"';
+        for (var draw = Draw(number, 2); length < RecordBytes - 2; length += 19, draw = Noise.Mix(draw))
+            (draw >> 1).TryFormat(Text.AsSpan(length), out _, "D19", CultureInfo.InvariantCulture);
+        "\"}"u8.CopyTo(Text.AsSpan(RecordBytes - 2));
+        return Record(Topic, StationId(station), timeMs, Text[..RecordBytes]);
     }
 
     public override string Pipeline(bool keyed) =>
@@ -99,7 +98,7 @@ internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions?
 /// Records of 99 bytes and little state, of any number of stations: a meter's. Each record is of another station than those before it,
 /// until all have had one; then they come again, in another order.
 /// </summary>
-internal sealed class ScaleWorkload(int stations, WorkloadOptions? options = null) : Workload(stations, options ?? new WorkloadOptions())
+internal sealed class ScaleWorkload(int stations, WorkloadOptions? options = null) : StationWorkload(stations, options ?? new WorkloadOptions())
 {
     // Primes larger than any number of stations here: n times one of them goes through all of them, far apart. What lies together
     // in the order of one of them, as rows do in a table that was filled in that order, lies apart in that of the next.
@@ -115,8 +114,6 @@ internal sealed class ScaleWorkload(int stations, WorkloadOptions? options = nul
     public override WorkloadRecord At(long number)
     {
         var station = (int)(number % Stations * (Strides[number / Stations % Strides.Length] % Stations) % Stations);
-        Text.Add("{\"stationId\":\""u8).Add(StationNumber(station));
-        MixWorkload.AddMeter(Text, station, Draw(number, 1));
-        return new WorkloadRecord(ScheduleTopics.Meter, Encoding.ASCII.GetBytes(StationId(station)), Options.StartMs + (number / 20), Text.Take());
+        return Device(ScheduleTopics.Meter, station, 0, Options.StartMs + (number / 20));
     }
 }

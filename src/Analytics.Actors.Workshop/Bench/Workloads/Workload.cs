@@ -31,8 +31,8 @@ internal abstract class Workload(int stations, WorkloadOptions options)
 
     protected WorkloadOptions Options => options;
 
-    /// <summary>Where records are put together.</summary>
-    private protected RecordText Text { get; } = new();
+    /// <summary>Room for a record that only a benchmark has.</summary>
+    private protected byte[] Text { get; } = new byte[2_048];
 
     /// <summary>The record of this number, from 0 on.</summary>
     public abstract WorkloadRecord At(long number);
@@ -56,6 +56,9 @@ internal abstract class Workload(int stations, WorkloadOptions options)
     public static string StationId(int station) => (FirstId + station * IdStep).ToString(CultureInfo.InvariantCulture);
 
     private protected static long StationNumber(int station) => FirstId + station * IdStep;
+
+    private protected static WorkloadRecord Record(string topic, string station, long timeMs, byte[] value) =>
+        new(topic, Encoding.ASCII.GetBytes(station), timeMs, value);
 
     /// <summary>A number that only the seed, the record and the purpose decide.</summary>
     private protected ulong Draw(long number, int purpose) =>

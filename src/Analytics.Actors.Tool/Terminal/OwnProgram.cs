@@ -2,11 +2,14 @@ using System.Diagnostics;
 using System.Reflection;
 using Analytics.Actors.Node.Workers;
 
-namespace Analytics.Actors.Tool.Demo;
+namespace Analytics.Actors.Tool.Terminal;
 
 /// <summary>This program once more, as a process of its own: its standard input is a pipe of ours, so that it ends with us.</summary>
 internal static class OwnProgram
 {
+    /// <summary>The argument of a node that ends with the program that started it.</summary>
+    public const string UntilInputEnds = "--until-input-ends";
+
     /// <summary>How it is started with these arguments.</summary>
     public static ProcessStartInfo With(params IEnumerable<string> arguments) => Of(typeof(OwnProgram).Assembly, arguments);
 

@@ -1,0 +1,42 @@
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Tests.Hosting;
+
+namespace Analytics.Actors.Tests.Kafka;
+
+/// <summary>What a broker that stays away leaves in the log.</summary>
+public sealed class ClientLoggerTests
+{
+    private readonly ManualTime time = new();
+    private readonly List<ClientLogEntry> written = [];
+    private readonly ClientLogger logger;
+
+    public ClientLoggerTests() => logger = new("sources", written.Add, time);
+
+    private static string Refused(int ms, string broker = "127.0.0.1:9092/1", string more = "") =>
+        $"{broker}: Connect to ipv4#127.0.0.1:9092 failed: Connection refused (after {ms}ms in state CONNECT{more})";
+
+    [Fact]
+    public void It_is_told_of_once_in_a_while_however_long_each_attempt_took()
+    {
+        for (var second = 0; second < 60; second++)
+        {
+            logger.Native(3, "FAIL", $"[thrd:127.0.0.1:9092/1]: {Refused(second, more: second % 2 == 0 ? "" : ", 1 identical error(s) suppressed")}");
+            logger.Warning(Refused(second));
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        written.Select(entry => (entry.Level, entry.Message)).ShouldBe(
+            [(ClientLogLevel.Error, $"FAIL: [thrd:127.0.0.1:9092/1]: {Refused(0)}"), (ClientLogLevel.Error, $"FAIL: [thrd:127.0.0.1:9092/1]: {Refused(30)}")]);
+    }
+
+    [Fact]
+    public void Another_broker_another_failure_and_what_is_no_failure_are_told_at_once()
+    {
+        string[] messages =
+            [Refused(1), Refused(1, "127.0.0.1:9094/2"), "127.0.0.1:9092/1: Disconnected (after 9ms in state UP)", "FAIL: [thrd:", " (after ", ""];
+        foreach (var message in messages) logger.Warning(message);
+        logger.Information("joined");
+        logger.Information("joined");
+        written.Select(entry => entry.Message).ShouldBe([.. messages, "joined", "joined"]);
+    }
+}

@@ -1,0 +1,123 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage;
+
+namespace Analytics.Actors.Tests.Storage;
+
+/// <summary>
+/// How a database gets from any version of the schema to the latest, whatever kind it is. A derived class says how to connect to it; nothing is in
+/// it before.
+/// </summary>
+public abstract class MigrationConformance
+{
+    public static TheoryData<int> EarlierVersions => new(Migrations.All.SkipLast(1).Select(step => step.Number));
+
+    private protected abstract CheckpointStore Connect();
+
+    /// <summary>Does something in the database that no store does.</summary>
+    private protected abstract Task<T> UseAsync<T>(Func<StoreSession, ValueTask<T>> work);
+
+    /// <summary>A query for the number of tables.</summary>
+    private protected abstract string CountTables { get; }
+
+    [Fact]
+    public async Task Opening_again_applies_nothing_twice_and_keeps_the_data()
+    {
+        var first = await OpenAsync();
+        await using (var store = Connect())
+        {
+            await store.OpenAsync("analytics", 2, default);
+            await store.TakeOverAsync(new ShardId(1), "node", default);
+        }
+
+        var second = await OpenAsync();
+        second.ShouldBe(first);
+        second.SchemaVersion.ShouldBe(Migrations.Latest);
+        (await AskAsync("SELECT count(*) FROM schema_version")).ShouldBe(Migrations.All.Count);
+        (await AskAsync("SELECT count(*) FROM shard")).ShouldBe(2);
+        (await AskAsync("SELECT epoch FROM shard WHERE shard = 1")).ShouldBe(1);
+    }
+
+    [Theory]
+    [MemberData(nameof(EarlierVersions))]
+    public async Task A_database_of_any_earlier_version_is_brought_up_to_date(int version)
+    {
+        await UseAsync(async session =>
+        {
+            await session.ApplyAsync(Migrations.VersionTable);
+            foreach (var step in Migrations.All.Where(step => step.Number <= version))
+            {
+                await session.ApplyAsync(step);
+                session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, $2, 'analytics 0.0.1')", step.Number, step.Name);
+            }
+
+            await session.SendAsync();
+            return true;
+        });
+        await using var store = Connect();
+        (await store.OpenAsync("analytics", 2, default)).SchemaVersion.ShouldBe(Migrations.Latest);
+        (await store.TakeOverAsync(new ShardId(0), "node", default)).Epoch.ShouldBe(new Epoch(1));
+    }
+
+    [Fact]
+    public async Task A_database_of_a_newer_binary_is_refused_and_the_binary_named()
+    {
+        await OpenAsync();
+        await RunAsync("INSERT INTO schema_version (version, name, applied_by) VALUES (99, 'from the future', 'analytics 7.3.0')");
+        var refusal = await Should.ThrowAsync<StoreRefusedException>(OpenAsync);
+        refusal.Message.ShouldContain(await UseAsync(session => ValueTask.FromResult(session.Place)));
+        refusal.Message.ShouldContain("schema version 99");
+        refusal.Message.ShouldContain("Run analytics 7.3.0 or newer");
+        refusal.Message.ShouldContain($"up to {Migrations.Latest}");
+    }
+
+    [Fact]
+    public async Task A_migration_that_fails_leaves_nothing_behind()
+    {
+        // The last table of the first step is there already, and is not ours.
+        await RunAsync("CREATE TABLE source (something text)");
+        await Should.ThrowAsync<StoreUnavailableException>(OpenAsync);
+        (await AskAsync(CountTables)).ShouldBe(1);
+
+        await RunAsync("DROP TABLE source");
+        (await OpenAsync()).SchemaVersion.ShouldBe(Migrations.Latest);
+    }
+
+    [Fact]
+    public async Task Nodes_that_open_a_new_database_at_the_same_time_agree()
+    {
+        const int Nodes = 6;
+        var stores = Enumerable.Range(0, Nodes).Select(_ => Connect()).ToArray();
+        using var start = new Barrier(Nodes);
+        try
+        {
+            var identities = await Task.WhenAll(stores.Select(store => Task.Factory.StartNew(() =>
+            {
+                start.SignalAndWait();
+                return store.OpenAsync("analytics", 2, default).AsTask();
+            }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap()));
+            identities.Distinct().ShouldHaveSingleItem();
+            var epochs = await Task.WhenAll(stores.Select(store => store.TakeOverAsync(new ShardId(0), "node", default).AsTask()));
+            epochs.Select(taken => taken.Epoch.Value).Order().ShouldBe(Enumerable.Range(1, Nodes).Select(i => (long)i));
+        }
+        finally
+        {
+            foreach (var store in stores) await store.DisposeAsync();
+        }
+    }
+
+    private protected async Task<StoreIdentity> OpenAsync()
+    {
+        await using var store = Connect();
+        return await store.OpenAsync("analytics", 2, default);
+    }
+
+    private async Task<long> AskAsync(string sql) => (await UseAsync(session => session.ReadAsync(sql, row => row.Integer(0)))).Single();
+
+    private Task RunAsync(string sql) => UseAsync(async session =>
+    {
+        session.Add(sql);
+        await session.SendAsync();
+        return true;
+    });
+}
