@@ -89,6 +89,7 @@ fi
 beside() { # programs that say themselves whether all is well
   passed=0 failed=0
   check "files of deploy/" deploy/check.sh
+  check "the program as it is installed" nice -n 10 deploy/scripts/build.sh
   check "the service, under a systemd of its own" deploy/check-service.sh
   check "packages and a clone, elsewhere" deploy/check-packages.sh
   check "shipped modules in Python" python3 -B -m unittest discover -q cluster-config/modules
@@ -105,5 +106,7 @@ cat "$results/beside.log"
 read -r good bad <"$results/beside" || good=0 bad=1
 count passed "$good"
 count failed "$bad"
+# What runs as a process there is the program that users install.
+[ ! -x .run/build/analytics ] || export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics
 run_tests Analytics.Actors.Integration
 finish

@@ -10,14 +10,14 @@ case ${1-} in
     cat <<END
 Installs, updates, breaks, saves and removes the service on a machine that is made for it and gone afterwards: systemd in namespaces of
 its own. This one is left as it is, but for Debian's packages that it takes and that are missing. It takes root, and what
-dotnet build -c Release has built; else it is skipped.
+deploy/scripts/build.sh has built; else it is skipped.
 END
     exit
     ;;
   *) echo "$0: no such option: $1 (see --help)" >&2; exit 2 ;;
 esac
 
-program=$root/src/Analytics.Actors.Tool/bin/Release/net10.0
+program=$root/.run/build
 skip() {
   echo "skipped: $1"
   exit
@@ -72,8 +72,6 @@ mkdir -p "$work/view" "$work/build/ssh/partial"
 # A server for SSH would begin to listen here. It is installed there, where no network is.
 apt_install --download-only -o "Dir::Cache::archives=$work/build/ssh" openssh-server
 cp -r "$program/." "$work/build"
-mkdir -p "$work/build/deploy"
-cp -r "$root/deploy/scripts" "$root/deploy/systemd" "$root/deploy/README.md" "$root"/cluster-config/{production,pipeline}.json "$work/build/deploy/"
 cat >"$work/build/deploy/broken" <<'END'
 #!/bin/sh
 store=/var/lib/analytics/analytics.db
