@@ -17,7 +17,8 @@ public class BenchTests
     [InlineData("uc2", "keyed; keyed, processor", "--records", "20000", "--stations", "50")]
     [InlineData("shuffle", "keyed; keyed, processor; memory", "--records", "2000", "--stations", "500")]
     [InlineData("checkpoints", "200 stations; 200 stations, memory", "--stations", "200", "--seconds", "1")]
-    [InlineData("latency", "keyed, p50; keyed, p99; keyed, p99.9; keyed, load; not keyed, p50; not keyed, p99; not keyed, p99.9; not keyed, load", "--records",
+    [InlineData("latency", "keyed, p50; keyed, p99; keyed, p99.9; keyed, load; keyed, maximum; keyed, processor; "
+        + "not keyed, p50; not keyed, p99; not keyed, p99.9; not keyed, load; not keyed, maximum; not keyed, processor", "--records",
         "1000", "--stations", "50", "--seconds", "1")]
     [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
     public async Task A_scenario_counts_every_record_once_and_leaves_nothing_behind(string scenario, string variants, params string[] options)

@@ -13,8 +13,10 @@ namespace Analytics.Actors.Workshop.Bench;
 /// <param name="StartSeconds">From its start until then: joining groups, taking shards over.</param>
 /// <param name="Checkpoints">Group commits meanwhile.</param>
 /// <param name="Uploads">What it uploaded meanwhile.</param>
+/// <param name="ProcessorSecondsBefore">What the process had taken until then.</param>
 internal sealed record NodeOutcome(
-    long Parts, double Seconds, double ProcessorSeconds, double StartSeconds, long Checkpoints, long Uploads, long ResidentBytes);
+    long Parts, double Seconds, double ProcessorSeconds, double StartSeconds, long Checkpoints, long Uploads, long ResidentBytes,
+    double ProcessorSecondsBefore);
 
 /// <summary>
 /// The node under test: a process of its own with the defaults that users have, a fresh SQLite file in a temporary folder and a fresh
@@ -109,7 +111,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
         return new NodeOutcome(
             last.Applied - first.Applied, Stopwatch.GetElapsedTime(first.At, last.At).TotalSeconds, last.ProcessorSeconds - first.ProcessorSeconds,
             startSeconds,
-            last.Checkpoints - first.Checkpoints, last.Uploads - first.Uploads, process.ResidentBytes());
+            last.Checkpoints - first.Checkpoints, last.Uploads - first.Uploads, process.ResidentBytes(), first.ProcessorSeconds);
     }
 
     /// <summary>Waits until the node runs every shard.</summary>

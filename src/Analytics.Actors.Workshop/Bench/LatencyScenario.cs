@@ -7,9 +7,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// From a record to its upload: an open load at a fifth of the maximum, with a module that takes no time, exactly once. The maximum is
-/// measured just before, with a broker of its own. The limit is the client library alone, which sends as many records over as many hops,
-/// at the same load.
+/// What a result costs and how long it takes, with a module that takes no time, exactly once: first records that wait, as fast as they go; then an open
+/// load of 3,000 a second, or a fifth of that maximum where that is less. The limit is the client library alone, which sends each record on at the same load.
 /// </summary>
 /// <remarks>
 /// An embedded broker looks through all batches that a partition holds for each one that it gives away, and an open load makes a batch of
@@ -19,14 +18,18 @@ namespace Analytics.Actors.Workshop.Bench;
 internal sealed class LatencyScenario : IBenchScenario
 {
     private const int WarmRecords = 1_000;
-    private const int DefaultRecords = 60_000, DefaultStations = 1_000, EmbeddedPartitions = 64, Partitions = 8;
-    private const double DefaultSeconds = 15, SpellSeconds = 5, SettleSeconds = 2, Share = 0.2, LeastPerSecond = 100, GoalMs = 250;
+    private const int DefaultRecords = 300_000, DefaultStations = 1_000, EmbeddedPartitions = 64, Partitions = 8;
+    private const double DefaultSeconds = 15, SpellSeconds = 5, SettleSeconds = 2, Share = 0.2, LeastPerSecond = 100, MostPerSecond = 3_000;
+    private const double GoalMs = 30, GoalPerSecond = 60_000, GoalMicroseconds = 20;
+
+    // What a record waits in the feed counts as latency. Kafka's own default.
+    private static readonly (string, string) Linger = ("linger.ms", "5");
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly (string Name, double Share)[] Quantiles = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999)];
 
     public string Name => "latency";
 
-    public string Description => "from a record to its upload, at a fifth of the maximum";
+    public string Description => "uploads a second and their processor time; from a record to its upload";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -39,7 +42,7 @@ internal sealed class LatencyScenario : IBenchScenario
                 var one = await RunAsync(node, isKeyed, options, progress, cancellation).ConfigureAwait(false);
                 progress.Say(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{Runs.Label(run, options)}, {variant}: at most {one.Maximum:#,0} uploads/s; at {one.PerSecond:#,0}/s "
+                    $"{Runs.Label(run, options)}, {variant}: at most {one.Maximum:#,0} uploads/s, {one.Microseconds:0.0} us each; at {one.PerSecond:#,0}/s "
                     + $"{string.Join(", ", Quantiles.Select(quantile => $"{quantile.Name} {one.Ours[quantile.Name]:0.0} ms"))}; "
                     + $"raw p99 {one.Raw["p99"]:0.0} ms"));
                 if (run > 0) runs.Add((variant, one));
@@ -55,19 +58,21 @@ internal sealed class LatencyScenario : IBenchScenario
             Name, $"{variant}, {quantile.Name}", [.. runs.Select(run => run.Ours[quantile.Name])], "ms", [.. runs.Select(run => run.Raw[quantile.Name])],
             quantile.Name == "p99" ? BenchGoal.AtMost(GoalMs) : null)),
         Medians.Figure(Name, $"{variant}, load", [.. runs.Select(run => run.PerSecond)], "records/s", [.. runs.Select(run => run.Maximum)]),
+        Medians.Figure(Name, $"{variant}, maximum", [.. runs.Select(run => run.Maximum)], "uploads/s", BenchGoal.AtLeast(GoalPerSecond)),
+        Medians.Figure(Name, $"{variant}, processor", [.. runs.Select(run => run.Microseconds)], "us", BenchGoal.AtMost(GoalMicroseconds)),
     ];
 
     private static async Task<Run> RunAsync(BenchNode node, bool isKeyed, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var maximum = await MaximumAsync(node, isKeyed, options, progress, cancellation).ConfigureAwait(false);
-        var perSecond = Math.Max(LeastPerSecond, maximum * Share);
+        var (maximum, microseconds) = await MaximumAsync(node, isKeyed, options, progress, cancellation).ConfigureAwait(false);
+        var perSecond = Math.Clamp(maximum * Share, LeastPerSecond, MostPerSecond);
         List<double> ours = [], raw = [];
         for (var left = options.Seconds ?? DefaultSeconds; left > 0; left -= SpellSeconds)
         {
             await SpellAsync(node, isKeyed, perSecond, Math.Min(left, SpellSeconds), options, progress, ours, raw, cancellation).ConfigureAwait(false);
         }
 
-        return new Run(maximum, perSecond, AtQuantiles(ours), AtQuantiles(raw));
+        return new Run(maximum, microseconds, perSecond, AtQuantiles(ours), AtQuantiles(raw));
     }
 
     private static async Task SpellAsync(
@@ -80,7 +85,7 @@ internal sealed class LatencyScenario : IBenchScenario
         await node.ReadWholeAsync(log, cancellation).ConfigureAwait(false);
         await arrivals.ReachAsync(number, Patience, cancellation).ConfigureAwait(false);
 
-        using (var feed = new BenchFeed(broker.Kafka, ("linger.ms", "25")))
+        using (var feed = new BenchFeed(broker.Kafka, Linger))
         {
             (TopicPartition, WorkloadRecord) Next()
             {
@@ -114,51 +119,41 @@ internal sealed class LatencyScenario : IBenchScenario
     }
 
     // Records that wait, as fast as they go.
-    private static async Task<double> MaximumAsync(BenchNode node, bool isKeyed, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
+    private static async Task<(double PerSecond, double Microseconds)> MaximumAsync(
+        BenchNode node, bool isKeyed, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var number = options.Records ?? DefaultRecords;
         await using var setup = await Setup.StartAsync(node, isKeyed, number, options, progress, cancellation).ConfigureAwait(false);
-        await node.ReadWholeAsync(setup.Log, cancellation).ConfigureAwait(false);
+        var read = await node.ReadWholeAsync(setup.Log, cancellation).ConfigureAwait(false);
         await setup.Arrivals.ReachAsync(number, Patience, cancellation).ConfigureAwait(false);
+        var processorSeconds = node.Process.ProcessorSeconds() - read.ProcessorSecondsBefore;
         await node.StopAsync(cancellation).ConfigureAwait(false);
-        return number / Stopwatch.GetElapsedTime(setup.Arrivals.FirstAt, setup.Arrivals.LastAt).TotalSeconds;
+        return (number / Stopwatch.GetElapsedTime(setup.Arrivals.FirstAt, setup.Arrivals.LastAt).TotalSeconds, processorSeconds * 1e6 / number);
     }
 
-    // As many records over as many hops as the node needs, with nothing done between: the source, the answers, the uploads; and beside the answers a
-    // record for each, as the manifests of batches are.
+    // The node's way through the brokers, from the source to the uploads, with nothing done between.
     private static async Task<IReadOnlyList<double>> RawAsync(
         BenchBroker broker, Workload workload, double perSecond, double seconds, CancellationToken cancellation)
     {
         var arrivals = new Arrivals();
-        List<IReadOnlyList<TopicPartition>> hops = [];
-        foreach (var name in (string[])["source", "answers", "uploads"])
+        var source = await broker.AddTopicAsync("raw-source", cancellation).ConfigureAwait(false);
+        var uploads = await broker.AddTopicAsync("raw-uploads", cancellation).ConfigureAwait(false);
+        using var chain = new BenchFeed(broker.Kafka, Linger);
+        await chain.PrepareAsync([uploads[0].Topic]).ConfigureAwait(false);
+        await using var passing = await Watched.StartAsync(broker, source, (partition, offset, _, _) =>
         {
-            hops.Add(await broker.AddTopicAsync($"raw-{name}", cancellation).ConfigureAwait(false));
-        }
+            var key = Encoding.UTF8.GetBytes(Key(partition, offset));
+            chain.Send(uploads[broker.PartitionOf(key)], key, Passed);
+        }, cancellation).ConfigureAwait(false);
+        await using var watched = await Watched.StartAsync(
+            broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation).ConfigureAwait(false);
 
-        using var chain = new BenchFeed(broker.Kafka, ("linger.ms", "5"));
-        await chain.PrepareAsync(hops.Select(hop => hop[0].Topic)).ConfigureAwait(false);
-        await using var stages = new Stages();
-        for (var stage = 0; stage < hops.Count; stage++)
-        {
-            var (isFirst, next, answers) = (stage == 0, hops.ElementAtOrDefault(stage + 1), hops[^2]);
-            stages.Add(await Watched.StartAsync(broker, hops[stage], (partition, offset, key, at) =>
-            {
-                // A manifest.
-                if (key is not { Length: > 0 }) return;
-                var origin = isFirst ? Key(partition, offset) : Encoding.UTF8.GetString(key);
-                if (next is null) arrivals.Arrived(origin, at);
-                else chain.Send(next[broker.PartitionOf(Encoding.UTF8.GetBytes(origin))], Encoding.UTF8.GetBytes(origin), Passed);
-                if (isFirst) chain.Send(answers[broker.PartitionOf(Encoding.UTF8.GetBytes(origin + ":"))], [], Passed);
-            }, cancellation).ConfigureAwait(false));
-        }
-
-        using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "25"));
+        using var feed = new BenchFeed(broker.Kafka, Linger);
         var number = 0L;
         (TopicPartition, WorkloadRecord) Next()
         {
             var record = workload.At(number++);
-            return (hops[0][broker.PartitionOf(record.Key)], record);
+            return (source[broker.PartitionOf(record.Key)], record);
         }
 
         static string Key(TopicPartition partition, long offset) => string.Create(CultureInfo.InvariantCulture, $"{partition.Partition}:{offset}");
@@ -171,7 +166,7 @@ internal sealed class LatencyScenario : IBenchScenario
         return arrivals.Milliseconds();
     }
 
-    // About what a part, an answer or an upload of a small record is.
+    // About what an upload of a small record is.
     private static readonly byte[] Passed = new byte[200];
 
     /// <summary>A broker with some records, a node that reads them, and whoever sees its uploads.</summary>
@@ -209,7 +204,8 @@ internal sealed class LatencyScenario : IBenchScenario
         }
     }
 
-    private sealed record Run(double Maximum, double PerSecond, IReadOnlyDictionary<string, double> Ours, IReadOnlyDictionary<string, double> Raw);
+    private sealed record Run(
+        double Maximum, double Microseconds, double PerSecond, IReadOnlyDictionary<string, double> Ours, IReadOnlyDictionary<string, double> Raw);
 
     /// <summary>Reading beside what is measured, until it is disposed.</summary>
     private sealed class Watched(CancellationTokenSource stop, Task reading) : IAsyncDisposable
@@ -234,19 +230,6 @@ internal sealed class LatencyScenario : IBenchScenario
             await stop.CancelAsync().ConfigureAwait(false);
             await reading.ConfigureAwait(false);
             stop.Dispose();
-        }
-    }
-
-    /// <summary>The readers of a chain, ended together.</summary>
-    private sealed class Stages : IAsyncDisposable
-    {
-        private readonly List<Watched> readers = [];
-
-        public void Add(Watched reader) => readers.Add(reader);
-
-        public async ValueTask DisposeAsync()
-        {
-            foreach (var reader in readers) await reader.DisposeAsync().ConfigureAwait(false);
         }
     }
 
