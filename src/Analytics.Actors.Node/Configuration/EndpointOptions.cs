@@ -6,7 +6,8 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>Where the node listens: loopback, unless somebody decides otherwise and says who may ask (<see cref="AccessOptions"/>).</summary>
 /// <param name="Host">An address of this machine; 0.0.0.0 or :: for all of them.</param>
 /// <param name="Port">0: any free port.</param>
-internal sealed record EndpointOptions(string Host, int Port)
+/// <param name="OrAnyPort">Where another program has the port, any free one will do.</param>
+internal sealed record EndpointOptions(string Host, int Port, bool OrAnyPort = false)
 {
     /// <summary>Leaves the section open: who may ask stands in it too.</summary>
     internal static EndpointOptions Read(ConfigurationObject section, int defaultPort)
@@ -19,9 +20,9 @@ internal sealed record EndpointOptions(string Host, int Port)
         }
 
         var port = section.Find("port")?.Integer(0, 65_535) ?? defaultPort;
-        return new EndpointOptions(address, (int)port);
+        return new EndpointOptions(address, (int)port, section.Find("orAnyPort")?.Flag() ?? false);
     }
 
     internal IEnumerable<(string Path, string Value)> Describe(string section) =>
-        [($"{section}.host", Host), ($"{section}.port", NodeOptions.Text(Port))];
+        [($"{section}.host", Host), ($"{section}.port", NodeOptions.Text(Port) + (OrAnyPort ? " or any" : ""))];
 }

@@ -13,6 +13,7 @@ using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -168,6 +169,7 @@ internal sealed class NodeServer(NodeHost node, ILoggerFactory logging) : IAsync
         add?.Invoke(builder.Services);
         builder.Services.AddCors();
         builder.WebHost.UseKestrelCore();
+        if (endpoint.OrAnyPort) builder.WebHost.UseSockets(sockets => sockets.CreateBoundListenSocket = TakePortOrAny);
         // Behind the server's own, which is only there where there is none yet.
         if (shared is not null) builder.Services.AddSingleton<IConnectionListenerFactory>(shared);
         if (tls is not null) builder.WebHost.UseKestrelHttpsConfiguration();
@@ -191,7 +193,7 @@ internal sealed class NodeServer(NodeHost node, ILoggerFactory logging) : IAsync
     {
         // "localhost" means both loopback addresses, which cannot agree on a free port: then it is the first of them.
         if (endpoint.Host != "localhost") kestrel.Listen(IPAddress.Parse(endpoint.Host), endpoint.Port, Configure);
-        else if (endpoint.Port == 0) kestrel.Listen(IPAddress.Loopback, 0, Configure);
+        else if (endpoint.Port == 0 || endpoint.OrAnyPort) kestrel.Listen(IPAddress.Loopback, endpoint.Port, Configure);
         else kestrel.ListenLocalhost(endpoint.Port, Configure);
         if (shared is not null) kestrel.Listen(shared.Inside, listen => listen.Protocols = HttpProtocols.Http2);
 
@@ -199,6 +201,23 @@ internal sealed class NodeServer(NodeHost node, ILoggerFactory logging) : IAsync
         {
             if (tls is not null) listen.UseHttps(tls.Configure);
             shared?.Use(listen);
+        }
+    }
+
+    // Several may be bound to one port: only who listens has it.
+    private static Socket TakePortOrAny(EndPoint wanted)
+    {
+        Socket? socket = null;
+        try
+        {
+            socket = SocketTransportOptions.CreateDefaultBoundListenSocket(wanted);
+            socket.Listen();
+            return socket;
+        }
+        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            socket?.Dispose();
+            return SocketTransportOptions.CreateDefaultBoundListenSocket(new IPEndPoint(((IPEndPoint)wanted).Address, 0));
         }
     }
 

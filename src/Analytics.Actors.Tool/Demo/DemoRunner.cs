@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
@@ -151,7 +149,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private JsonObject Configuration(int number, string directory, string pipelineFile, DemoBroker broker)
     {
-        JsonObject Listening(int usual) => new() { ["host"] = "127.0.0.1", ["port"] = number == 1 ? PortOrAny(usual) : 0 };
+        JsonObject Listening(int usual) => new() { ["host"] = "127.0.0.1", ["port"] = number == 1 ? usual : 0, ["orAnyPort"] = true };
         return new JsonObject
         {
             ["group"] = broker.Group,
@@ -176,21 +174,6 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             ["log"] = new JsonObject { ["file"] = Path.Combine(directory, $"demo-{number}.log"), ["format"] = "json" },
             ["stopDeadlineSeconds"] = StopDeadline.TotalSeconds,
         };
-    }
-
-    // The usual port where it is free; a demo beside a node takes any.
-    private static int PortOrAny(int port)
-    {
-        try
-        {
-            using var probe = new TcpListener(IPAddress.Loopback, port);
-            probe.Start();
-            return port;
-        }
-        catch (SocketException)
-        {
-            return 0;
-        }
     }
 
     private async Task ProduceAsync(DemoFeed feed, int shards, Stopwatch begun, Task failure, CancellationToken cancellation)

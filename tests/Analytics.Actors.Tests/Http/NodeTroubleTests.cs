@@ -193,6 +193,28 @@ public sealed class NodeTroubleTests : IDisposable
         if (node.Server.Address is { } opened) await Should.ThrowAsync<HttpRequestException>(() => node.Http.GetAsync(opened));
     }
 
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData("localhost")]
+    public async Task Of_all_that_want_one_port_at_once_and_would_take_any_one_gets_it_and_all_listen(string host)
+    {
+        var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"] } }""");
+        // Bound, so that the system gives the port to nobody else; not listening, so that it can be had by its number.
+        using var kept = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        kept.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var wanted = new EndpointOptions(host, ((IPEndPoint)kept.LocalEndPoint!).Port, OrAnyPort: true);
+        var options = LiveNode.Options(NoBroker, folder.FullName) with { Http = wanted, Metrics = wanted, Grpc = new GrpcOptions(wanted, true, 1) };
+        await using LiveNode first = new(options, pipeline), second = new(options, pipeline);
+        NodeServer[] servers = [first.Server, second.Server];
+
+        await Task.WhenAll(servers.Select(server => Task.Run(() => server.StartAsync(CancellationToken.None))));
+
+        var ports = servers.SelectMany(server => new[] { server.Address!.Port, server.MetricsAddress!.Port, server.GrpcAddress!.Port }).ToList();
+        ports.ShouldBeUnique();
+        ports.ShouldContain(wanted.Port);
+        foreach (var server in servers) (await first.Http.GetStringAsync(new Uri(server.MetricsAddress!, "metrics"))).ShouldContain("# TYPE");
+    }
+
     [Fact]
     public async Task An_address_of_another_machine_is_refused_with_its_key()
     {
