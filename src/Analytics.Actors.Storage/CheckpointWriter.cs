@@ -103,26 +103,7 @@ internal static class CheckpointWriter
         WritePositions(session, checkpoints.SelectMany(
             checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
         WriteMarks(session, checkpoints.SelectMany(checkpoint => checkpoint.Marks, (checkpoint, mark) => new ShardMark(checkpoint.Shard, mark)));
-        // Removal comes first, so that an entry of this checkpoint can never be taken for one that is acknowledged.
-        var delete = session.Each("DELETE FROM outbox WHERE shard = $1 AND topic = $2 AND partition = $3 AND sequence <= $4");
-        foreach (var checkpoint in checkpoints)
-        {
-            foreach (var acknowledged in checkpoint.OutboxRemoved)
-                delete.Add(checkpoint.Shard.Value, acknowledged.Destination.Topic, acknowledged.Destination.Partition, acknowledged.UpToSequence);
-        }
-
-        var insert = session.Each(
-            "INSERT INTO outbox (shard, topic, partition, sequence, key, value, headers, timestamp_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)");
-        foreach (var checkpoint in checkpoints)
-        {
-            foreach (var entry in checkpoint.OutboxAdded)
-            {
-                insert.Add(
-                    checkpoint.Shard.Value, entry.Destination.Topic, entry.Destination.Partition, entry.Sequence, entry.Key, entry.Value,
-                    OutboxHeaders.Write(entry.Headers), entry.TimestampMs);
-            }
-        }
-
+        OutboxRows.Write(session, checkpoints);
         DeadLetters.Add(session, checkpoints.SelectMany(checkpoint => checkpoint.LettersAdded));
         foreach (var checkpoint in checkpoints) DeadLetters.Change(session, checkpoint);
     }

@@ -288,13 +288,20 @@ internal static class Migrations
         new(11, "letters of stations",
             // Who asks why a station has nothing wants its newest letters, of perhaps hundreds of thousands.
             Sql: "CREATE INDEX IF NOT EXISTS dead_letter_station ON dead_letter (station, time_ms, shard, number)"),
+        new(12, "outputs that share a row",
+            // See OutboxRows. The other name fails every statement of a node from before that comes back: it would take a row for one output.
+            Sql: """
+                ALTER TABLE outbox RENAME COLUMN sequence TO last_sequence;
+                ALTER TABLE outbox ADD COLUMN earlier_count Integer NOT NULL DEFAULT 0;
+                ALTER TABLE outbox ADD COLUMN earlier Bytes;
+                """),
     ];
 
     /// <summary>The step since which a store remembers its earlier ids.</summary>
     public const int EarlierRuns = 5;
 
-    /// <summary>The last step that waits until no node of before runs: such a one would do some of the work twice.</summary>
-    public const int Alone = 10;
+    /// <summary>The last step that waits until no node of before runs: such a one would do some of the work twice, or fail at it.</summary>
+    public const int Alone = 12;
 
     /// <summary>The step since which nodes tell of themselves.</summary>
     public const int ClusterNodes = 6;

@@ -24,11 +24,7 @@ internal static class ShardReader
             shard.Value, (int)EntityKind.Batch, (int)EntityKind.Global);
         var positions = session.Ask($"SELECT {PositionColumns} FROM position WHERE shard = $1 ORDER BY topic, partition", Position, shard.Value);
         var marks = session.Ask($"SELECT {MarkColumns} FROM mark WHERE shard = $1 ORDER BY log_topic, log_partition, source", Mark, shard.Value);
-        var outbox = session.Ask(
-            "SELECT topic, partition, sequence, key, value, headers, timestamp_ms FROM outbox WHERE shard = $1 ORDER BY topic, partition, sequence",
-            row => new OutboxEntry(
-                Partition(row), row.Integer(2), row.IsNull(3) ? null : row.Blob(3), row.Blob(4), OutboxHeaders.Read(row.Text(5)), row.Integer(6)),
-            shard.Value);
+        var outbox = OutboxRows.Ask(session, shard);
         await session.SendAsync().ConfigureAwait(false);
         var (number, state, rules) = rows.Single();
         return new RecoveredShard
@@ -42,7 +38,7 @@ internal static class ShardReader
             Entities = entities,
             Positions = positions,
             Marks = marks,
-            Outbox = outbox,
+            Outbox = [.. outbox.SelectMany(row => row)],
         };
     }
 

@@ -14,7 +14,7 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
             new StoredShard(row.Shard(0), new Epoch(row.Integer(1)), row.Integer(2), row.Boolean(3), row.Integer(4), row.Blob(5)));
         var store = session.Ask("SELECT consumer_group, shard_count FROM store", row => (Group: row.Text(0), Count: (int)row.Integer(1)));
         var (positions, marks) = (ShardReader.AskPositions(session), ShardReader.AskMarks(session));
-        var waiting = session.Ask("SELECT count(*) FROM outbox", row => row.Integer(0));
+        var waiting = session.Ask("SELECT count(*) + coalesce(sum(earlier_count), 0) FROM outbox", row => row.Integer(0));
         var rules = session.Ask("SELECT name, rule FROM routing_rule ORDER BY name", row => new RoutingRule(row.Text(0), row.Text(1)));
         Send();
         return new StoredShards(store.Single().Group, store.Single().Count, shards, positions, marks, waiting.Single(), rules);

@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Tests.Records;
 
 namespace Analytics.Actors.Tests.Storage;
 
@@ -310,6 +311,44 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
 
         (await TakeOver(Zero)).Outbox.Select(entry => (entry.Destination, entry.Sequence)).ShouldBe([(Upload, 3L), (Upload, 4L), (elsewhere, 1L)]);
         (await TakeOver(One)).Outbox.Select(entry => entry.Sequence).ShouldBe([1L]);
+    }
+
+    [Fact]
+    public async Task Whatever_is_added_and_wherever_acknowledgements_end_the_outbox_has_just_the_rest()
+    {
+        var random = new Random(28);
+        TopicPartition[] destinations = [Upload, Upload with { Partition = 8 }];
+        var next = new long[destinations.Length];
+        List<OutboxEntry> waiting = [];
+        var epoch = (await TakeOver(Zero)).Epoch.Value;
+        for (var number = 1; number <= 30; number++)
+        {
+            List<OutboxAcknowledgement> removed = [];
+            foreach (var lane in waiting.GroupBy(entry => entry.Destination))
+            {
+                var first = lane.First().Sequence;
+                removed.Add(new(lane.Key, random.Pick([first - 2, first, random.Pick(lane.ToList()).Sequence, lane.Last().Sequence - 1, lane.Last().Sequence])));
+            }
+
+            waiting.RemoveAll(entry => removed.Exists(gone => gone.Destination == entry.Destination && entry.Sequence <= gone.UpToSequence));
+            var added = Enumerable.Range(0, random.Pick([0, 1, 5, 40, 1_300])).Select(_ => Any(random.Next(destinations.Length))).ToList();
+            waiting.AddRange(added);
+            await Commit(Checkpoint(Zero, epoch, number) with { OutboxAdded = added, OutboxRemoved = removed });
+
+            var taken = await TakeOver(Zero);
+            epoch = taken.Epoch.Value;
+            taken.Outbox.Select(Whole).ShouldBe(waiting.OrderBy(entry => entry.Destination).Select(Whole), $"after checkpoint {number}");
+        }
+
+        static string Whole(OutboxEntry entry) => $"{entry.Key is null} {Print(entry)}";
+
+        // The second destination has holes between its sequences, as those of other shards do, and large values.
+        OutboxEntry Any(int lane) => new(
+            destinations[lane], next[lane] += lane == 1 && random.Next(10) == 0 ? 3 : 1, random.Next(3) == 0 ? null : Bytes(3),
+            Bytes(lane == 1 && random.Next(200) == 0 ? 60_000 : 50), random.Next(3) == 0 ? [] : [new("a", $"充电\0\"{random.Next()}"), new("", "")],
+            random.Pick([-1, 1_700_000_000_000]));
+
+        byte[] Bytes(int most) => random.GetItems<byte>([0, 1, 128, 255], random.Next(most));
     }
 
     [Fact]

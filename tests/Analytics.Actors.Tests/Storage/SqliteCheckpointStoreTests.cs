@@ -9,6 +9,19 @@ public sealed class SqliteCheckpointStoreTests : CheckpointStoreConformance
 {
     private readonly DatabaseFile file = new();
 
+    [Fact]
+    public async Task Outputs_that_follow_each_other_share_a_row_whose_bytes_never_change()
+    {
+        var (shard, destination) = (new ShardId(0), new TopicPartition("T", 0));
+        var epoch = (await Store.TakeOverAsync(shard, "node", default)).Epoch.Value;
+        OutboxEntry[] entries = [new(destination, 7, [0xAA], [0xBB, 0xCC], [new("a", "é")], 300), new(destination, 8, null, [], [], 1), Output(destination, 9, "")];
+        await Store.CommitAsync([Checkpoint(shard, epoch, 1) with { OutboxAdded = entries }], default);
+
+        var rows = await ((SqliteCheckpointStore)Store).WithWriter(
+            session => session.Ask("SELECT last_sequence, earlier_count, hex(earlier) FROM outbox", row => $"{row.Integer(0)} {row.Integer(1)} {row.Text(2)}"));
+        rows.ShouldBe(["9 2 AC0202AA02BBCC01016102C3A9" + "01000000"]);
+    }
+
     private protected override ICheckpointStore Connect() => new SqliteCheckpointStore(file.Path);
 
     private protected override ICheckpointStore ConnectToNothing() => new SqliteCheckpointStore(file.Path + ".other");

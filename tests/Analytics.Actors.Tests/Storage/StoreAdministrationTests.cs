@@ -248,7 +248,12 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         var (_, before) = await OpenAsync();
         await CloseAsync();
         server.Execute($"DELETE FROM {Schema}.schema_version WHERE version >= {Migrations.ClusterNodes}");
-        foreach (var added in (string[])["shard DROP COLUMN rules", "source DROP COLUMN topic_id"]) server.Execute($"ALTER TABLE {Schema}.{added}");
+        string[] undone =
+        [
+            "shard DROP COLUMN rules", "source DROP COLUMN topic_id", "outbox DROP COLUMN earlier, DROP COLUMN earlier_count",
+            "outbox RENAME COLUMN last_sequence TO sequence",
+        ];
+        foreach (var change in undone) server.Execute($"ALTER TABLE {Schema}.{change}");
         (await OpenAsync()).Identity.ShouldBe(before);
     }
 

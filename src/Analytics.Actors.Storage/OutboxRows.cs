@@ -1,0 +1,130 @@
+using System.Runtime.InteropServices;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+
+namespace Analytics.Actors.Storage;
+
+/// <summary>
+/// The table of outboxes. A row costs many times what its bytes do, so entries that one checkpoint adds for one destination, and that follow each other,
+/// share one: the last has the columns, the others stand in <c>earlier</c>. Of those only the last <c>earlier_count</c> are not acknowledged.
+/// </summary>
+/// <remarks>
+/// The format of <c>earlier</c> is persisted, and never changes. For each entry, as <see cref="BinaryWriter"/> has them, numbers in 7 bits a byte: its time,
+/// its key's length plus one (0: none) and bytes, its value's length and bytes, the number of its headers, and of each name and value.
+/// </remarks>
+internal static class OutboxRows
+{
+    // An acknowledgement looks so far ahead for the row in whose midst it ends: never less than any release has written.
+    private const int EarlierMost = 500;
+
+    // Of values. The collector treats much larger arrays as if they were to stay.
+    private const int EarlierBytesMost = 40_000;
+
+    private static readonly string Shorten = $"""
+        UPDATE outbox SET earlier_count = last_sequence - $4 - 1
+        WHERE shard = $1 AND topic = $2 AND partition = $3
+            AND last_sequence > $4 AND last_sequence <= $4 + {EarlierMost} AND last_sequence - earlier_count <= $4
+        """;
+
+    public static void Write(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
+    {
+        // Removal comes first, so that an entry of this checkpoint can never be taken for one that is acknowledged.
+        var delete = session.Each("DELETE FROM outbox WHERE shard = $1 AND topic = $2 AND partition = $3 AND last_sequence <= $4");
+        var shorten = session.Each(Shorten);
+        foreach (var checkpoint in checkpoints)
+        {
+            foreach (var (destination, upTo) in checkpoint.OutboxRemoved)
+            {
+                delete.Add(checkpoint.Shard.Value, destination.Topic, destination.Partition, upTo);
+                shorten.Add(checkpoint.Shard.Value, destination.Topic, destination.Partition, upTo);
+            }
+        }
+
+        var insert = session.Each("""
+            INSERT INTO outbox (shard, topic, partition, last_sequence, key, value, headers, timestamp_ms, earlier_count, earlier)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+            """);
+        using var earlier = new MemoryStream();
+        using var writer = new BinaryWriter(earlier);
+        foreach (var checkpoint in checkpoints)
+        {
+            foreach (var entries in ByDestination(checkpoint.OutboxAdded))
+            {
+                for (var rest = CollectionsMarshal.AsSpan(entries); !rest.IsEmpty;)
+                {
+                    var count = CountEarlier(rest);
+                    earlier.SetLength(0);
+                    foreach (var entry in rest[..count]) Pack(entry, writer);
+                    var last = rest[count];
+                    insert.Add(
+                        checkpoint.Shard.Value, last.Destination.Topic, last.Destination.Partition, last.Sequence, last.Key, last.Value,
+                        OutboxHeaders.Write(last.Headers), last.TimestampMs, count, count == 0 ? null : earlier.ToArray());
+                    rest = rest[(count + 1)..];
+                }
+            }
+        }
+    }
+
+    /// <summary>The entries of a shard by destination and sequence, row by row.</summary>
+    public static List<List<OutboxEntry>> Ask(StoreSession session, ShardId shard) => session.Ask(
+        """
+        SELECT topic, partition, last_sequence, key, value, headers, timestamp_ms, earlier_count, earlier FROM outbox
+        WHERE shard = $1 ORDER BY topic, partition, last_sequence
+        """,
+        EntriesOf, shard.Value);
+
+    private static Dictionary<TopicPartition, List<OutboxEntry>>.ValueCollection ByDestination(IReadOnlyList<OutboxEntry> entries)
+    {
+        Dictionary<TopicPartition, List<OutboxEntry>> lanes = [];
+        foreach (var entry in entries) (CollectionsMarshal.GetValueRefOrAddDefault(lanes, entry.Destination, out _) ??= []).Add(entry);
+        return lanes.Values;
+    }
+
+    private static int CountEarlier(ReadOnlySpan<OutboxEntry> entries)
+    {
+        var (count, bytes) = (0, 0L);
+        while (count < Math.Min(EarlierMost, entries.Length - 1) && entries[count + 1].Sequence == entries[count].Sequence + 1
+            && (bytes += entries[count].Value.Length) <= EarlierBytesMost) count++;
+        return count;
+    }
+
+    private static void Pack(OutboxEntry entry, BinaryWriter to)
+    {
+        to.Write7BitEncodedInt64(entry.TimestampMs);
+        to.Write7BitEncodedInt(entry.Key is null ? 0 : entry.Key.Length + 1);
+        to.Write(entry.Key ?? []);
+        to.Write7BitEncodedInt(entry.Value.Length);
+        to.Write(entry.Value);
+        var headers = entry.Headers.Count;
+        to.Write7BitEncodedInt(headers);
+        for (var index = 0; index < headers; index++)
+        {
+            var (name, value) = entry.Headers[index];
+            to.Write(name);
+            to.Write(value);
+        }
+    }
+
+    private static List<OutboxEntry> EntriesOf(ISqlRow row)
+    {
+        var last = new OutboxEntry(
+            new TopicPartition(row.Text(0), (int)row.Integer(1)), row.Integer(2), row.IsNull(3) ? null : row.Blob(3), row.Blob(4),
+            OutboxHeaders.Read(row.Text(5)), row.Integer(6));
+        var count = (int)row.Integer(7);
+        if (count == 0) return [last];
+        using var reader = new BinaryReader(new MemoryStream(row.Blob(8)));
+        List<OutboxEntry> earlier = [];
+        while (reader.BaseStream.Position < reader.BaseStream.Length) earlier.Add(Unpack(reader, last.Destination));
+        return [.. earlier[^count..].Select((entry, index) => entry with { Sequence = last.Sequence - count + index }), last];
+    }
+
+    private static OutboxEntry Unpack(BinaryReader from, TopicPartition destination)
+    {
+        var timestampMs = from.Read7BitEncodedInt64();
+        var key = from.Read7BitEncodedInt() is > 0 and var length ? from.ReadBytes(length - 1) : null;
+        var value = from.ReadBytes(from.Read7BitEncodedInt());
+        var headers = new KeyValuePair<string, string>[from.Read7BitEncodedInt()];
+        foreach (ref var header in headers.AsSpan()) header = new(from.ReadString(), from.ReadString());
+        return new OutboxEntry(destination, 0, key, value, headers, timestampMs);
+    }
+}
