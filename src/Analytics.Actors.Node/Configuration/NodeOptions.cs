@@ -126,9 +126,12 @@ internal sealed record NodeOptions
         var metrics = EndpointOptions.Read(metricsSection, 8001);
         var cluster = ClusterOptions.Read(clusterSection);
         var access = AccessOptions.Read(httpSection, metricsSection, clusterSection);
+        if (http.OrAnyPort && place is null && !root.Has("nodeId"))
+            httpSection.Forbid("orAnyPort", true, "needs a \"nodeId\": the usual one is made of the port, and would be that of the node which has it");
         httpSection.Close();
         metricsSection.Close();
-        if (http == metrics && http.Port != 0) root.Section("metrics").Forbid("port", true, "must differ from \"http.port\" on the same host");
+        if (http with { OrAnyPort = false } == metrics && http.Port != 0)
+            root.Section("metrics").Forbid("port", true, "must differ from \"http.port\" on the same host");
         var (pools, workers) = PoolOptions.Read(root.Section("pools"));
         var options = new NodeOptions
         {

@@ -214,7 +214,7 @@ internal sealed class NodeServer(NodeHost node, ILoggerFactory logging) : IAsync
             socket.Listen();
             return socket;
         }
-        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        catch (SocketException taken) when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
         {
             socket?.Dispose();
             return SocketTransportOptions.CreateDefaultBoundListenSocket(new IPEndPoint(((IPEndPoint)wanted).Address, 0));

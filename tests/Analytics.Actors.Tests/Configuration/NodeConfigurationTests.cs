@@ -192,6 +192,8 @@ public class NodeConfigurationTests
     [InlineData("\"http\": { \"port\": 70000 }", "http.port", "70000", "must be a whole number from 0 to 65535")]
     [InlineData("\"http\": { \"host\": \"example.org\" }", "http.host", "example.org", "must be an IP address")]
     [InlineData("\"http\": { \"port\": 9 }, \"metrics\": { \"port\": 9 }", "metrics.port", "9", "must differ from \"http.port\"")]
+    [InlineData("\"nodeId\": \"a\", \"http\": { \"port\": 9, \"orAnyPort\": true }, \"metrics\": { \"port\": 9 }", "metrics.port", "9", "must differ")]
+    [InlineData("\"http\": { \"orAnyPort\": true }", "http.orAnyPort", "true", "needs a \"nodeId\"")]
     [InlineData("\"log\": { \"level\": \"LOUD\" }", "log.level", "LOUD", "must be DEBUG, INFO")]
     [InlineData("\"log\": { \"format\": \"xml\" }", "log.format", "xml", "must be \"auto\", \"json\" or \"text\"")]
     [InlineData("\"stopDeadlineSeconds\": -1", "stopDeadlineSeconds", "-1", "must be a number from 0.1")]
