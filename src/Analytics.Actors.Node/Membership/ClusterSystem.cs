@@ -5,6 +5,7 @@ using Akka.Cluster;
 using Akka.Cluster.Hosting;
 using Akka.Cluster.Hosting.SBR;
 using Akka.Cluster.Sharding;
+using Akka.Configuration;
 using Akka.Discovery;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
@@ -84,6 +85,15 @@ internal sealed class ClusterSystem : IAsyncDisposable
             await services.DisposeAsync().ConfigureAwait(false);
             throw;
         }
+    }
+
+    /// <summary>Starts and ends a system without remoting, so that the real one finds most of its code ready.</summary>
+    public static Task PreloadAsync()
+    {
+        var local = ActorSystem.Create(
+            "preload", ConfigurationFactory.ParseString($"{ClusterTimes.Hocon}\nakka.loglevel = OFF").WithFallback(ClusterSharding.DefaultConfig()));
+        local.ActorOf(Props.Create(() => new Idler()));
+        return local.Terminate();
     }
 
     private static void Configure(AkkaConfigurationBuilder builder, ClusterSystemSettings settings)
@@ -229,6 +239,12 @@ internal sealed class ClusterSystem : IAsyncDisposable
             Receive<ClusterEvent.IMemberEvent>(_ => ((ClusterTimer)Context.System.Scheduler).IsAlone = false);
             Cluster.Get(Context.System).Subscribe(Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
         }
+    }
+
+    /// <summary>What such an actor receives Akka compiles from expressions.</summary>
+    private sealed class Idler : ReceiveActor
+    {
+        public Idler() => Receive<string>(_ => { });
     }
 
     private sealed record Shards(IActorRef Region, OwnedShards Owned);

@@ -35,7 +35,8 @@ internal static class NodeCertificate
     /// <summary>As it stands in a node's row.</summary>
     public static string Fingerprint(X509Certificate2 certificate) => certificate.GetCertHashString(HashAlgorithmName.SHA256);
 
-    // Windows uses no key for TLS that exists in memory alone.
-    private static X509Certificate2 Usable(X509Certificate2 made) =>
-        X509CertificateLoader.LoadPkcs12(made.Export(X509ContentType.Pfx), null, X509KeyStorageFlags.Exportable);
+    // Windows uses no key for TLS that exists in memory alone; Linux does, and is spared the time.
+    private static X509Certificate2 Usable(X509Certificate2 made) => OperatingSystem.IsLinux()
+        ? new X509Certificate2(made)
+        : X509CertificateLoader.LoadPkcs12(made.Export(X509ContentType.Pfx), null, X509KeyStorageFlags.Exportable);
 }

@@ -28,7 +28,7 @@ internal sealed class ModuleLoader(
         lock (gate)
         {
             // Modules may have been made with them.
-            if (!IsSame(codeTables, pipeline.CodeTables))
+            if (modules.Count > 0 && !IsSame(codeTables, pipeline.CodeTables))
             {
                 foreach (var (_, made) in modules.Values) Retire(made);
                 modules.Clear();

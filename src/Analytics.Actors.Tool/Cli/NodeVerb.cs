@@ -36,6 +36,7 @@ internal static class NodeVerb
         string? config, IReadOnlyList<string> settings, TextReader? input, TextWriter output, TextWriter error, CancellationToken stop,
         params IReadOnlyList<IModule> modules)
     {
+        await using var preload = new LibraryPreload();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         if (input is not null)
         {

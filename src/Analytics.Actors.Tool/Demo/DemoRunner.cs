@@ -30,6 +30,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     /// <summary>Runs the demo; the exit code: 0 all is right, 1 something is not.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
+        await using var preload = options.Nodes == 1 ? new LibraryPreload() : null;
         var directory = options.Keep ?? Path.Combine(Path.GetTempPath(), "analytics-demo-" + Guid.NewGuid().ToString("N")[..8]);
         Directory.CreateDirectory(directory);
         try
