@@ -25,16 +25,18 @@ internal sealed unsafe class NativeProducer : IDisposable
     private readonly Client client;
     private readonly IntPtr queue;
     private readonly ClientLogger logger;
+    private readonly Action<ErrorCode, long, object> report;
     private readonly Thread thread;
     private readonly ConcurrentDictionary<string, IntPtr> topics = new(StringComparer.Ordinal);
     private long underWay;
     private int isDisposed;
     private volatile bool isEnding;
 
-    public NativeProducer(IReadOnlyDictionary<string, string> configuration, ClientLogger logger)
+    /// <param name="report">Hears once of each message that was taken, on the producer's own thread: its error, its offset, and its sender.</param>
+    public NativeProducer(IReadOnlyDictionary<string, string> configuration, ClientLogger logger, Action<ErrorCode, long, object> report)
     {
         KafkaNative.Initialize();
-        this.logger = logger;
+        (this.logger, this.report) = (logger, report);
         client = new Client(configuration, logger, topics);
         queue = rd_kafka_queue_get_main(client.Pointer);
         thread = new Thread(Run) { IsBackground = true, Name = $"kafka-{logger.Client}" };
@@ -45,17 +47,17 @@ internal sealed unsafe class NativeProducer : IDisposable
     public int UnderWayCount => (int)Interlocked.Read(ref underWay);
 
     /// <summary>Queues a message; its bytes have been copied when this returns.</summary>
-    /// <param name="report">Called once, on the producer's own thread, unless the message was refused.</param>
+    /// <param name="sender">Comes back with its report.</param>
     /// <returns>Why it was refused; <see cref="ErrorCode.NoError"/>: it was not.</returns>
     public ErrorCode Produce(
-        TopicPartition destination, ReadOnlySpan<byte> key, bool hasKey, ReadOnlySpan<byte> value, bool hasValue, IReadOnlyList<RecordHeader> headers,
-        long timestampMs, Action<ErrorCode, long> report)
+        TopicPartition destination, ReadOnlySpan<byte> key, bool hasKey, ReadOnlySpan<byte> value, bool hasValue, ReadOnlySpan<RecordHeader> headers,
+        long timestampMs, object sender)
     {
         var bytes = 0;
-        for (var index = 0; index < headers.Count; index++)
+        for (var index = 0; index < headers.Length; index++)
             bytes += Encoding.UTF8.GetMaxByteCount(headers[index].Name.Length) + 1 + (headers[index].Value?.Length ?? 0);
         var text = bytes <= 512 ? stackalloc byte[512] : new byte[bytes];
-        var arguments = headers.Count <= HeadersOnStack ? stackalloc Argument[7 + HeadersOnStack] : new Argument[7 + headers.Count];
+        var arguments = headers.Length <= HeadersOnStack ? stackalloc Argument[7 + HeadersOnStack] : new Argument[7 + headers.Length];
         // An empty value is not the same as none.
         byte nothing = 0;
         // Counted before the end is looked for: who ends the producer waits for what was counted.
@@ -76,7 +78,7 @@ internal sealed unsafe class NativeProducer : IDisposable
                 arguments[5] =
                     new Argument { Kind = ArgumentKind.Key, First = (nint)(!hasKey ? null : key.IsEmpty ? &nothing : keyBytes), Second = key.Length };
                 var written = 0;
-                for (var index = 0; index < headers.Count; index++)
+                for (var index = 0; index < headers.Length; index++)
                 {
                     var (name, content) = (headers[index].Name, headers[index].Value);
                     var begin = headerBytes + written;
@@ -93,9 +95,9 @@ internal sealed unsafe class NativeProducer : IDisposable
                     written += content?.Length ?? 0;
                 }
 
-                var receiver = GCHandle.Alloc(report);
+                var receiver = GCHandle.Alloc(sender);
                 arguments[6] = new Argument { Kind = ArgumentKind.Opaque, First = GCHandle.ToIntPtr(receiver) };
-                var refusal = rd_kafka_produceva(client.Pointer, first, (nuint)(7 + headers.Count));
+                var refusal = rd_kafka_produceva(client.Pointer, first, (nuint)(7 + headers.Length));
                 isTaken = refusal == IntPtr.Zero;
                 if (isTaken) return ErrorCode.NoError;
                 receiver.Free();
@@ -206,11 +208,11 @@ internal sealed unsafe class NativeProducer : IDisposable
             for (nuint index = 0; index < count; index++)
             {
                 var receiver = GCHandle.FromIntPtr(messages[index]->Opaque);
-                var report = (Action<ErrorCode, long>)receiver.Target!;
+                var sender = receiver.Target!;
                 receiver.Free();
                 try
                 {
-                    report((ErrorCode)messages[index]->Error, messages[index]->Offset);
+                    report((ErrorCode)messages[index]->Error, messages[index]->Offset, sender);
                 }
                 catch (Exception failure)
                 {

@@ -56,7 +56,7 @@ internal sealed class PartitionProducer : IDisposable
     private PartitionProducer(IReadOnlyDictionary<string, string> configuration, bool isWithoutGaps, ClientLog? log)
     {
         this.isWithoutGaps = isWithoutGaps;
-        producer = new NativeProducer(configuration, new ClientLogger("producer", log));
+        producer = new NativeProducer(configuration, new ClientLogger("producer", log), (error, offset, done) => End(error, offset, (Action<SendOutcome>)done));
     }
 
     /// <summary>
@@ -89,12 +89,11 @@ internal sealed class PartitionProducer : IDisposable
     /// <param name="value">Null: a record without a value.</param>
     /// <param name="timestampMs">Milliseconds since 1970 UTC.</param>
     public void Send(
-        TopicPartition destination, byte[]? key, ReadOnlyMemory<byte>? value, IReadOnlyList<RecordHeader> headers,
+        TopicPartition destination, byte[]? key, ReadOnlyMemory<byte>? value, ReadOnlySpan<RecordHeader> headers,
         long timestampMs, Action<SendOutcome> done)
     {
         var refusal = hasEnded ? ErrorCode.Local_Fatal : producer.Produce(
-            destination, key, key is not null, value.GetValueOrDefault().Span, value.HasValue, headers, timestampMs,
-            (error, offset) => End(error, offset, done));
+            destination, key, key is not null, value.GetValueOrDefault().Span, value.HasValue, headers, timestampMs, done);
         if (refusal != ErrorCode.NoError) End(refusal, -1, done);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
@@ -39,6 +40,9 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
     private readonly Dictionary<(ShardId Shard, Epoch Epoch, TopicPartition Destination), long> acknowledged = [];
     private readonly Dictionary<TopicPartition, TimeSpan> pauses = [];
     private readonly ConcurrentDictionary<TopicPartition, (string Reason, long SinceMs)> waiting = new();
+
+    // Of the entry that is being sent.
+    private readonly List<RecordHeader> headers = [];
     private PartitionProducer? many;
     private bool isRenewing;
 
@@ -117,15 +121,15 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
 
     private void Carry(OutputSend send)
     {
+        if (ProducerOf(send) is not { } producer) return;
         var entry = send.Entry;
-        var (headers, activity) = HeadersOf(entry);
+        var activity = TakeHeaders(entry);
         var begun = time.GetTimestamp();
         observer.SendBegins();
         CrashPoint.Reached(CrashPoint.OutboxBeforeSend);
-        var producer = send.Way == SendWay.Alone ? producers.Alone : many!;
         // What goes alone may have been refused for its age, after an outage: it has the time of now.
         var timestampMs = send.Way == SendWay.Alone ? time.GetUtcNow().ToUnixTimeMilliseconds() : entry.TimestampMs;
-        producer.Send(entry.Destination, entry.Key, entry.Value, headers, timestampMs, outcome =>
+        producer.Send(entry.Destination, entry.Key, entry.Value, CollectionsMarshal.AsSpan(headers), timestampMs, outcome =>
         {
             observer.SendEnded(entry.Destination.Topic, time.GetElapsedTime(begun), outcome.Result == SendResult.Sent);
             if (outcome.Result == SendResult.Sent) CrashPoint.Reached(CrashPoint.OutboxSent);
@@ -136,10 +140,24 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
         });
     }
 
-    // The traces of an upload go on in its sending, and in whoever reads it.
-    private static (List<RecordHeader> Headers, Activity? Sending) HeadersOf(OutboxEntry entry)
+    // Null: there is none at the moment, and the entry goes again later.
+    private PartitionProducer? ProducerOf(OutputSend send)
     {
-        var headers = new List<RecordHeader>(entry.Headers.Count);
+        try
+        {
+            return send.Way == SendWay.Alone ? producers.Alone : many ?? throw new UnreachableException("outputs are sent before they were prepared");
+        }
+        catch (Exception unmade) when (send.Way == SendWay.Alone)
+        {
+            Ended(send, new SendOutcome(SendResult.Retriable, -1, $"no producer can be made: {unmade.Message}"));
+            return null;
+        }
+    }
+
+    // The traces of an upload go on in its sending, and in whoever reads it.
+    private Activity? TakeHeaders(OutboxEntry entry)
+    {
+        headers.Clear();
         List<string>? traces = null;
         for (var index = 0; index < entry.Headers.Count; index++)
         {
@@ -148,10 +166,10 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
             else headers.Add(new RecordHeader(name, Encoding.UTF8.GetBytes(value)));
         }
 
-        if (traces is null) return (headers, null);
+        if (traces is null) return null;
         var sending = Traces.BeginSend(entry.Destination, traces);
         headers.Add(new RecordHeader(Header.TraceParent, Encoding.UTF8.GetBytes(sending?.Id ?? traces[^1])));
-        return (headers, sending);
+        return sending;
     }
 
     private void Ended(OutputSend send, SendOutcome outcome)
@@ -170,8 +188,10 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
             return;
         }
 
-        Do((sends, nowMs) =>
+        lock (gate)
         {
+            if (isDisposed) return;
+            var (sends, nowMs) = (new List<OutputSend>(), NowMs);
             if (end == SendEnd.Acknowledged && send.Way == SendWay.Many) fruitless = 0;
             if (outcome.IsForbidden && send.Way == SendWay.Many) Renew(send.Producer, outcome, nowMs, sends);
             var verdict = sender.Ended(send, end, nowMs, sends);
@@ -186,7 +206,9 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
             {
                 Renew(send.Producer, outcome, nowMs, sends);
             }
-        });
+
+            foreach (var next in sends) Carry(next);
+        }
     }
 
     private void Arrived(OutputSend send)

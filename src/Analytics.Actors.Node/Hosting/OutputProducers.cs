@@ -19,13 +19,13 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
     private int batchBytes = UsualBatchBytes;
 
     // Most nodes never need it.
-    private readonly Lazy<PartitionProducer> alone = new(() => new PartitionProducer(options, log));
+    private PartitionProducer? alone;
 
     /// <summary>A topic takes no more than so many bytes at once: larger batches would be refused whole.</summary>
     public void Fit(int messageBytesMax) => batchBytes = Math.Clamp(messageBytesMax - OverheadBytes, LeastBatchBytes, batchBytes);
 
-    /// <summary>Its failures concern one message.</summary>
-    public PartitionProducer Alone => alone.Value;
+    /// <summary>Its failures concern one message. Where it cannot be made, the next call tries again; for one caller at a time.</summary>
+    public PartitionProducer Alone => alone ??= new PartitionProducer(options, log);
 
     public PartitionProducer New()
     {
@@ -34,10 +34,7 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
         return producer;
     }
 
-    public void Dispose()
-    {
-        if (alone.IsValueCreated) alone.Value.Dispose();
-    }
+    public void Dispose() => alone?.Dispose();
 
     /// <summary>Notes why one has ended: where a topic takes less than was known, the next one makes smaller batches.</summary>
     public void Ended(SendOutcome outcome)

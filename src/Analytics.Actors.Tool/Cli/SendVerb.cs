@@ -248,7 +248,8 @@ internal sealed class SendVerb
                 record.Headers, timestampMs), isAlone: false);
         }
 
-        private void Send(ReadyRecord record, bool isAlone) => producer.Send(record.To, record.Key, record.Value, record.Headers, record.TimestampMs, outcome =>
+        private void Send(ReadyRecord record, bool isAlone) => producer.Send(
+            record.To, record.Key, record.Value, [.. record.Headers], record.TimestampMs, outcome =>
         {
             lock (gate)
             {

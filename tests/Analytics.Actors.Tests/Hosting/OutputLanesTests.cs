@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
@@ -129,6 +130,22 @@ public class OutputLanesTests
         observer.Problems.Take(10).Newest.ShouldContain(problem => problem.Text.Contains("no such certificate", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task Where_the_producer_of_single_outputs_cannot_be_made_it_is_tried_again()
+    {
+        using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1 });
+        var (broker, _, _, reports, lanes) = setup;
+        lanes.Prepare();
+        setup.ProducerOptions["no.such.option"] = "1";
+
+        broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidRecord);
+        lanes.Send(new SendOutputs(new ShardId(0), new Epoch(1), [new(new TopicPartition("t", 0), 0, null, [1], [], 1_234)]));
+        SpinWait.SpinUntil(() => lanes.Waiting.Values.Any(reason => reason.Contains("no.such.option", StringComparison.Ordinal)), Waiting.AtMost)
+            .ShouldBeTrue("the reason is shown");
+        setup.ProducerOptions.Clear();
+        await reports.WaitFor(report => report is OutputsSent { UpToSequence: 0 });
+    }
+
     /// <summary>Outputs on their way to a broker with these topics.</summary>
     private sealed class Setup : IDisposable
     {
@@ -142,13 +159,16 @@ public class OutputLanesTests
         public Setup(IReadOnlyDictionary<string, int> topics, Func<IReadOnlyCollection<string>>? learnt = null)
         {
             broker = EmbeddedBroker.Start(topics: topics);
-            kafka = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
+            kafka = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers) with { Producer = ProducerOptions };
             lanes = new OutputLanes(new OutputProducers(kafka, learnt ?? (() => [.. topics.Keys])), observer, message =>
             {
                 reports.Add(message);
                 return true;
             }, TimeProvider.System);
         }
+
+        /// <summary>Of the producers that are made from here on.</summary>
+        public ConcurrentDictionary<string, string> ProducerOptions { get; } = [];
 
         public void Deconstruct(
             out EmbeddedBroker broker, out KafkaClientOptions kafka, out NodeObserver observer, out EventLog<NodeMessage> reports, out OutputLanes lanes) =>

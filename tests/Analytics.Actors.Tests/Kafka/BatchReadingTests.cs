@@ -34,7 +34,7 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
             };
             var origin = headers.LastOrDefault(header => header.Name == "aa-origin") is { Value: { } text } ? Encoding.UTF8.GetString(text) : null;
             sent[partition].Add(new ReadRecord(partition, sent[partition].Count, 1_000 + number, key, hasValue ? value : [], hasValue, origin));
-            producer.Send(partition, key, hasValue ? value : default(ReadOnlyMemory<byte>?), headers, 1_000 + number, _ => { });
+            producer.Send(partition, key, hasValue ? value : default(ReadOnlyMemory<byte>?), [.. headers], 1_000 + number, _ => { });
         }
 
         producer.Flush(Waiting.AtMost).ShouldBeTrue();
