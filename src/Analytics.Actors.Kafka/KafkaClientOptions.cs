@@ -197,7 +197,7 @@ internal sealed record KafkaClientOptions
     }
 
     // What a checkpoint lets go arrives together already; each partition gets a request of its own, which is to take all of it.
-    private const string GatherMs = "5";
+    private const string GatherMs = "1";
 
     private bool IsLingerGiven => Producer.ContainsKey("linger.ms") || Producer.ContainsKey("queue.buffering.max.ms");
 
@@ -220,7 +220,8 @@ internal sealed record KafkaClientOptions
 
     internal Dictionary<string, string> ForAdmin()
     {
-        var config = Merge([], new Dictionary<string, string>());
+        // It is made for a few questions, and its end waits so long.
+        var config = Merge(new() { ["dotnet.cancellation.delay.max.ms"] = "10" }, new Dictionary<string, string>());
         config["client.id"] = $"{ClientId}-admin";
         return config;
     }

@@ -11,14 +11,17 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
     // same ones again and again, and do little else. The more results leave with them, the sooner it is worth it.
     private const int LargeCommitRows = 1_000;
 
+    // So many times as long as a commit took results gather for the next one.
+    private const int PausePerCommit = 3;
+
     private IReadOnlyList<ShardCheckpoint>? underWay;
 
     // Why the store did not take the last checkpoint: told once, because it may be away for hours.
     private string? refusal;
     private long lastMs;
 
-    // How long after the last commit the next one may follow, ms, because of what that wrote.
-    private long restMs;
+    // How long after the last commit the next one may follow, ms, where results wait.
+    private long restMs = settings.UrgentIntervalMs;
 
     /// <summary>When the last one is tried again, ms.</summary>
     public long? AgainMs { get; private set; }
@@ -81,7 +84,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
         if (underWay is not { } checkpoints) return [];
         if (refusal is not null) effects.Add(new Warn("the store takes checkpoints again"));
         refusal = null;
-        restMs = RestAfter(checkpoints, nowMs - lastMs);
+        var tookMs = nowMs - lastMs;
+        var gatherMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, PausePerCommit * tookMs));
+        restMs = Math.Max(gatherMs, Math.Min(RestAfter(checkpoints, tookMs), settings.CheckpointIntervalMs));
         lastMs = nowMs;
         List<(Slot Slot, long Number, CheckpointOutcome Outcome)> running = [];
         foreach (var (checkpoint, outcome) in TakeUnderWay().Zip(outcomes))
@@ -116,8 +121,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
     private Slot? SlotOf(ShardCheckpoint checkpoint) =>
         slots.TryGetValue(checkpoint.Shard, out var slot) && slot.Shard?.Epoch == checkpoint.Epoch ? slot : null;
 
-    private long DueMsOf(Slot slot) =>
-        lastMs + (slot.IsUrgent ? Math.Max(settings.UrgentIntervalMs, Math.Min(restMs, settings.CheckpointIntervalMs)) : settings.CheckpointIntervalMs);
+    private long DueMsOf(Slot slot) => lastMs + (slot.IsUrgent ? restMs : settings.CheckpointIntervalMs);
 
     private static long RestAfter(IReadOnlyList<ShardCheckpoint> checkpoints, long tookMs)
     {

@@ -18,6 +18,9 @@ internal sealed record NodeSettings
     /// <summary>Pause between commits while results wait to leave; at most 100.</summary>
     public long UrgentIntervalMs { get; init; } = 10;
 
+    /// <summary>After a commit that took little time that pause is shorter, down to this.</summary>
+    public long UrgentIntervalMinMs { get; init; } = long.MaxValue;
+
     /// <summary>How long a revoked shard may finish its calls and send what waits, before its last checkpoint.</summary>
     public long ReleaseLimitMs { get; init; } = 5_000;
 
@@ -442,7 +445,8 @@ internal sealed class NodeCore
     }
 
     /// <summary>What follows from whatever just happened: calls to begin, entries to send, pauses, the next commit.</summary>
-    public void Settle(long nowMs, List<NodeEffect> effects)
+    /// <param name="mayCommit">False: one that is due waits for the next time.</param>
+    public void Settle(long nowMs, List<NodeEffect> effects, bool mayCommit = true)
     {
         NoticeClock(nowMs);
         SettleSources(nowMs, effects);
@@ -461,7 +465,7 @@ internal sealed class NodeCore
         foreach (var slot in touched) slot.IsTouched = false;
         touched.Clear();
         isAnyTouched = false;
-        commits.Order(nowMs, effects);
+        if (mayCommit) commits.Order(nowMs, effects);
     }
 
     // First of all: what a shard finds in a window changes it.

@@ -232,9 +232,8 @@ internal sealed class NodeLoop : IShardOwner
             {
                 Volatile.Write(ref turns, turns + 1);
                 var wait = core.NextDueMs is { } due ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
-                var isForAnswers = answersFirst.IsDue(core.OwedCalls, NowMs);
-                batch = isForAnswers ? mailbox.TakeOrders(wait < AnswersFirst.Within ? wait : AnswersFirst.Within) : mailbox.Take(wait, answersFirst.DataBytes);
-                answersFirst.TurnEnded(isForAnswers, batch.Count == 0, NowMs);
+                var forAnswers = answersFirst.WaitFor(wait, NowMs);
+                batch = forAnswers is { } within ? mailbox.TakeOrders(within) : mailbox.Take(wait, answersFirst.DataBytes);
                 if (refusal is { } refused) throw refused;
                 foreach (var (item, bytes) in batch)
                 {
@@ -243,11 +242,12 @@ internal sealed class NodeLoop : IShardOwner
                     mailbox.Done(bytes);
                     Volatile.Write(ref turns, turns + 1);
                     // What a shard starts to read is known before the next records are looked at.
-                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle();
+                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !answersFirst.IsInBurst);
                 }
 
                 if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);
-                Settle();
+                answersFirst.TurnEnded(forAnswers is not null, batch.Count == 0, core.OwedCalls, NowMs);
+                Settle(mayCommit: !answersFirst.IsInBurst);
             }
 
             finished.TrySetResult();
@@ -275,10 +275,10 @@ internal sealed class NodeLoop : IShardOwner
         }
     }
 
-    private void Settle()
+    private void Settle(bool mayCommit)
     {
         unsettled = 0;
-        core.Settle(NowMs, effects);
+        core.Settle(NowMs, effects, mayCommit);
         core.TakeEvents(events);
         if (events.Count > 0)
         {

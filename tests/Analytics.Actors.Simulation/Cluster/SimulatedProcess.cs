@@ -44,6 +44,7 @@ internal sealed class SimulatedProcess
             Seed = World.Random.Next(),
             CheckpointIntervalMs = scenario.CheckpointIntervalMs,
             UrgentIntervalMs = scenario.UrgentIntervalMs,
+            UrgentIntervalMinMs = scenario.UrgentIntervalMs / 2,
             ReleaseLimitMs = scenario.ReleaseLimitMs,
         });
         // Well before brokers do.

@@ -31,7 +31,7 @@ public class NodeDecisionTests
             Group = CoreNode.Group, ShardCount = 2, StoreId = "c0decafe0123" };
         core = new NodeCore(
             new NodeSettings { Shards = settings, CheckpointIntervalMs = 1_000, UrgentIntervalMs = 10, ReleaseLimitMs = 5_000, RetryPauseMinMs = 200,
-                RetryPauseMaxMs = 2_000, Seed = 5 });
+                RetryPauseMaxMs = 2_000, Seed = 5, UrgentIntervalMinMs = 5 });
         store.OpenAsync(CoreNode.Group, 2, default).AsTask().GetAwaiter().GetResult();
         sources = new SourceFeed(settings);
         for (var partition = 0; partition < 2; partition++) core.Handle(sources.Open(new TopicPartition(Meters, partition)), Now, effects);
@@ -375,6 +375,27 @@ public class NodeDecisionTests
         StationState.Parser.ParseFrom(
             TakeOverWhole(Zero).Entities.Single(entity => entity.Kind == EntityKind.Station).State!).Triggers.Single().Attempts.ShouldBe(0,
                 "an orderly stop is no attempt");
+    }
+
+    [Theory]
+    [InlineData(0, 5)]
+    [InlineData(3, 9)]
+    [InlineData(200, 10)]
+    public void Results_gather_the_longer_the_more_a_commit_costs_within_bounds(long tookMs, long pauseMs)
+    {
+        Run(Zero);
+        Read(Zero, 0);
+        Answer("{}");
+        var endMs = Now + 10 + tookMs;
+        Handle(new CommitFinished(Store(Commit(Now + 10).Checkpoints)), endMs);
+        Read(Zero, 1, endMs);
+        Answer("{}", endMs);
+        core.NextDueMs.ShouldBe(endMs + pauseMs);
+
+        core.Settle(endMs + pauseMs, effects, mayCommit: false);
+        Take<Commit>().ShouldBeEmpty();
+        core.Settle(endMs + pauseMs, effects);
+        Take<Commit>().ShouldHaveSingleItem();
     }
 
     [Fact]
