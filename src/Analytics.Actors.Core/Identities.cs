@@ -95,7 +95,7 @@ internal readonly record struct Place(long Offset, int Index, int Ordinal) : ICo
 internal readonly record struct Origin(string Store, ShardId Shard, int Partition, long Sequence)
 {
     public override string ToString() =>
-        string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Store}.{Shard.Value}.{Partition}.{Sequence}");
+        string.Create(System.Globalization.CultureInfo.InvariantCulture, stackalloc char[64], $"{Store}.{Shard.Value}.{Partition}.{Sequence}");
 
     /// <summary>Reads the text form; false where the text is not an origin (then the record is not one of ours).</summary>
     public static bool TryParse(string? text, out Origin origin)

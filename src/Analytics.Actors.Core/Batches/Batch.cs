@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Batches;
@@ -9,6 +10,14 @@ namespace Analytics.Actors.Core.Batches;
 /// <summary>A batch's identity: its id and the module whose results it gathers.</summary>
 internal readonly record struct BatchKey(string Module, string BatchId)
 {
+    // A batch is looked up several times in its short life.
+    private readonly int hash = HashCode.Combine(Module.GetHashCode(), BatchId.GetHashCode());
+
+    public string Module { get; } = Module;
+    public string BatchId { get; } = BatchId;
+
+    public override int GetHashCode() => hash;
+
     public string ToEntityKey() => $"{Module}\u001f{BatchId}";
 }
 
@@ -26,8 +35,8 @@ internal sealed class Batch(BatchDebt opening, string module)
     /// <summary>Late answers wait this long for others, to go out as one revision, ms.</summary>
     public const long RevisionGatherMs = 1_000;
 
-    private readonly Dictionary<string, BatchMember> members = new(StringComparer.Ordinal);
-    private readonly List<BatchMember> expected = [];
+    private readonly List<BatchMember> expected = new(1);
+    private BatchMembers members;
 
     // Of what has been answered since the last upload. Not stored: the answers that a batch still waits for bring it again.
     private TraceParents traces;
@@ -98,12 +107,18 @@ internal sealed class Batch(BatchDebt opening, string module)
     /// <summary>The time for which the register has it noted; null: for none.</summary>
     internal long? ScheduledMs { get; set; }
 
+    /// <summary>Its place among the timers that are in no order yet; -1: none.</summary>
+    internal int TimerIndex { get; set; } = -1;
+
+    /// <summary>The register has let it go.</summary>
+    internal bool IsGone { get; set; }
+
     /// <summary>Stations that the register counts for it among the batches that are over.</summary>
     internal int RetainedStations { get; set; }
     internal int StationCount => members.Count;
 
     /// <summary>The manifest: opens the batch of a record.</summary>
-    public void Open(IEnumerable<string> stations, BatchConfiguration configuration, long nowMs)
+    public void Open(ReadOnlySpan<string> stations, BatchConfiguration configuration, long nowMs)
     {
         Begin(nowMs, nowMs + configuration.DeadlineMs);
         foreach (var station in stations) Announce(station, 1);
@@ -111,7 +126,7 @@ internal sealed class Batch(BatchDebt opening, string module)
     }
 
     /// <summary>No manifest has come: those that have answered are all that there are.</summary>
-    public void OpenByAnswers(BatchConfiguration configuration, long nowMs) => Open([.. members.Keys], configuration, nowMs);
+    public void OpenByAnswers(BatchConfiguration configuration, long nowMs) => Open([.. members.All.Select(member => member.Station)], configuration, nowMs);
 
     /// <summary>Its manifest is waited for until then.</summary>
     public void Hold(long untilMs) => DeadlineMs = untilMs;
@@ -130,14 +145,13 @@ internal sealed class Batch(BatchDebt opening, string module)
     /// <summary>Takes an answer; false for one that was not asked for or has been given.</summary>
     public bool Take(Answer answer, long nowMs)
     {
-        var known = members.TryGetValue(answer.Station, out var member);
-        if (WindowStartMs is null && (known ? member!.Answered > 0 : HasManifest)) return false;
-        if (!known) members.Add(answer.Station, member = new BatchMember(answer.Station));
-        Count(member!, 0, 1);
+        if (WindowStartMs is null && (members.Find(answer.Station) is { } known ? known.Answered > 0 : HasManifest)) return false;
+        var member = members.Of(answer.Station);
+        Count(member, 0, 1);
         // A result always stands for what came before it; nothing else takes the place of a result.
-        if (answer.Outcome == Outcome.Result || BatchMember.Rank(answer.Outcome) > BatchMember.Rank(member!.Outcome))
+        if (answer.Outcome == Outcome.Result || BatchMember.Rank(answer.Outcome) > BatchMember.Rank(member.Outcome))
         {
-            member!.Outcome = answer.Outcome;
+            member.Outcome = answer.Outcome;
             member.Result = answer.Result;
             member.Reason = answer.Reason;
             member.IsTold = false;
@@ -145,7 +159,7 @@ internal sealed class Batch(BatchDebt opening, string module)
         }
 
         traces.Add(answer.TraceParent);
-        PlanRevision(member!, nowMs);
+        PlanRevision(member, nowMs);
         return true;
     }
 
@@ -173,9 +187,9 @@ internal sealed class Batch(BatchDebt opening, string module)
     /// </summary>
     public int Upload(ModuleConfiguration configuration, ShardOutputs outputs, long nowMs)
     {
-        List<KeyValuePair<string, ReadOnlyMemory<byte>>> results = [];
+        Few<KeyValuePair<string, ReadOnlyMemory<byte>>> results = default;
         List<KeyValuePair<string, ReadOnlyMemory<byte>>>? returned = null;
-        List<string> failed = [], missing = [];
+        Few<string> failed = default, missing = default;
         foreach (var member in expected)
         {
             if (member.IsTold) continue;
@@ -217,7 +231,7 @@ internal sealed class Batch(BatchDebt opening, string module)
         changed?.Clear();
     }
 
-    internal byte[] Save() => BatchStateMessage.Save(this, expected.Concat(members.Values.Where(member => member.Announced == 0)));
+    internal byte[] Save() => BatchStateMessage.Save(this, expected.Concat(members.All.Where(member => member.Announced == 0)));
 
     /// <summary>Deletes its rows.</summary>
     internal void Delete(List<EntityState> rows)
@@ -234,7 +248,7 @@ internal sealed class Batch(BatchDebt opening, string module)
         else headBytes = bytes;
         foreach (var saved in state.Answers)
         {
-            if (!members.TryGetValue(saved.Station, out var member)) members.Add(saved.Station, member = new BatchMember(saved.Station));
+            var member = members.Of(saved.Station);
             Count(member, 0, (saved.Answered == 0 ? 1 : saved.Answered) - member.Answered);
             (member.Outcome, member.Result, member.Reason, member.IsTold, member.IsKept) =
                 ((Outcome)saved.Outcome, saved.Result, saved.Reason, saved.Told, saved.Kept);
@@ -245,7 +259,7 @@ internal sealed class Batch(BatchDebt opening, string module)
         for (var index = 0; index < state.Expected.Count; index++)
         {
             var times = index < state.Announced.Count ? state.Announced[index] : 1;
-            Announce(state.Expected[index], times - (members.GetValueOrDefault(state.Expected[index])?.Announced ?? 0));
+            Announce(state.Expected[index], times - (members.Find(state.Expected[index])?.Announced ?? 0));
         }
 
         changed?.Clear();
@@ -271,7 +285,7 @@ internal sealed class Batch(BatchDebt opening, string module)
 
     private BatchMember Announce(string station, int times)
     {
-        if (!members.TryGetValue(station, out var member)) members.Add(station, member = new BatchMember(station));
+        var member = members.Of(station);
         if (member.Announced == 0)
         {
             expected.Add(member);
@@ -296,9 +310,9 @@ internal sealed class Batch(BatchDebt opening, string module)
     {
         isReshaped = true;
         if (members.Count == expected.Count) return;
-        foreach (var stranger in members.Values.Where(member => member.Announced == 0).ToList())
+        foreach (var stranger in members.All.Where(member => member.Announced == 0).ToList())
         {
-            members.Remove(stranger.Station);
+            members.Remove(stranger);
             unsettled--;
         }
     }
@@ -319,7 +333,7 @@ internal sealed class Batch(BatchDebt opening, string module)
             member.IsTold = true;
             member.Result = ByteString.Empty;
             member.Reason = "";
-            if (WindowStartMs is null) members.Remove(member.Station);
+            if (WindowStartMs is null) members.Remove(member);
         }
 
         if (WindowStartMs is null) expected.RemoveAll(member => member.IsTold);

@@ -32,9 +32,10 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
 
     private readonly Dictionary<BatchKey, Batch> batches = [];
     private readonly Dictionary<BatchKey, Batch> over = [];
-    private readonly SortedSet<(long DueMs, BatchKey Key)> timers = new(ByTime.Instance);
+    private readonly BatchTimers timers = new();
+
     // Those that are over, the one that ended first in front, and how many stations they keep.
-    private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(ByTime.Instance);
+    private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
     private int retainedStations;
     private readonly SortedDictionary<string, WindowClock> clocks = new(StringComparer.Ordinal);
     private readonly List<EntityState> gone = [];
@@ -76,8 +77,8 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
 
     public bool IsDirty => dirty.Count > 0 || gone.Count > 0;
 
-    /// <summary>The next deadline, revision or end of a retention, ms; null where none is ahead.</summary>
-    public long? NextDueMs => timers.Count > 0 ? timers.Min.DueMs : null;
+    /// <summary>No deadline, revision or end of a retention is before then, ms; null where none is ahead.</summary>
+    public long? NextDueMs => timers.NextDueMs;
 
     public void Restore(Batch batch)
     {
@@ -115,7 +116,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
             if (over.ContainsKey(key)) continue;
             var batch = Find(key) ?? Add(new BatchDebt(manifest.BatchId, source, manifest.Offset), name);
             if (batch.IsOpen) continue;
-            batch.Open(manifest.Stations, InWave(module, manifest.Topic), nowMs);
+            batch.Open([.. manifest.Stations], InWave(module, manifest.Topic), nowMs);
             Opened(batch);
             if (batch.IsComplete(module.Batch)) End(batch, module, false, nowMs);
         }
@@ -181,9 +182,9 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
     /// <summary>Ends the batches whose deadline has passed, sends revisions, and forgets what was kept long enough.</summary>
     public void TimePassed(long nowMs)
     {
-        while (timers.Count > 0 && timers.Min.DueMs <= nowMs)
+        while (timers.FirstDue(nowMs) is { } due)
         {
-            var batch = Find(timers.Min.Key)!;
+            var batch = Find(due)!;
             settings.Pipeline.Modules.TryGetValue(batch.Key.Module, out var module);
             if (!batch.HasManifest)
             {
@@ -230,7 +231,7 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
 
     private bool IsHolding(int count) => held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
 
-    private Batch? Find(BatchKey key) => batches.GetValueOrDefault(key) ?? over.GetValueOrDefault(key);
+    private Batch? Find(BatchKey key) => batches.TryGetValue(key, out var batch) || over.TryGetValue(key, out batch) ? batch : null;
 
     private Batch Add(in BatchDebt opening, string module)
     {
@@ -417,16 +418,14 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
     private void Schedule(Batch batch)
     {
         // One that has just been let go, because too many are kept, wants nothing any more.
-        if (batch.ScheduledMs == batch.DueMs || Find(batch.Key) is null) return;
-        if (batch.ScheduledMs is { } old) timers.Remove((old, batch.Key));
-        if (batch.DueMs is { } due) timers.Add((due, batch.Key));
-        batch.ScheduledMs = batch.DueMs;
+        if (!batch.IsGone) timers.Set(batch, batch.DueMs);
     }
 
     private void Remove(Batch batch)
     {
-        if (Find(batch.Key) is null) return;
-        if (batch.ScheduledMs is { } due) timers.Remove((due, batch.Key));
+        if (batch.IsGone) return;
+        batch.IsGone = true;
+        timers.Set(batch, null);
         batches.Remove(batch.Key);
         if (over.Remove(batch.Key))
         {
@@ -482,19 +481,5 @@ internal sealed class BatchRegister(ShardSettings settings, ShardOutputs outputs
         var key = $"{module}\u001f{topic}";
         if (!clocks.TryGetValue(key, out var clock)) clocks.Add(key, clock = new WindowClock(module, topic));
         return clock;
-    }
-
-    /// <summary>By time, then by key, so that what is due together is done in one order always.</summary>
-    private sealed class ByTime : IComparer<(long TimeMs, BatchKey Key)>
-    {
-        public static readonly ByTime Instance = new();
-
-        public int Compare((long TimeMs, BatchKey Key) left, (long TimeMs, BatchKey Key) right)
-        {
-            var byTime = left.TimeMs.CompareTo(right.TimeMs);
-            if (byTime != 0) return byTime;
-            var byModule = string.CompareOrdinal(left.Key.Module, right.Key.Module);
-            return byModule != 0 ? byModule : string.CompareOrdinal(left.Key.BatchId, right.Key.BatchId);
-        }
     }
 }

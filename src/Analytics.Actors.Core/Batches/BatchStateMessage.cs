@@ -82,7 +82,7 @@ internal static class BatchStateMessage
         Reason = member.Reason,
         Answered = member.Answered == 1 ? 0 : member.Answered,
         Told = member.IsTold,
-            Kept = member.IsKept,
+        Kept = member.IsKept,
     };
 
     public static OpenBatch ToMessage(in BatchDebt debt)

@@ -78,23 +78,16 @@ internal sealed class Outbox
     public void Restore(long lastTold) => LastTold = Math.Max(LastTold, lastTold);
 
     /// <summary>Puts back an entry read at takeover; all of them are sent again.</summary>
-    public void Restore(OutboxEntry entry)
-    {
-        var lane = LaneOf(entry.Destination);
-        if (lane.IsMessage) Restore(entry.Sequence);
-        else if (lane.NextSequence <= entry.Sequence) lane.NextSequence = entry.Sequence + 1;
-        Enqueue(lane, entry);
-        (lane.IsMessage ? tellable : sendable).Add(entry);
-    }
+    public void Restore(OutboxEntry entry) => (Enqueue(entry).IsMessage ? tellable : sendable).Add(entry);
 
-    /// <summary>Adds an entry; <paramref name="make"/> gets the sequence.</summary>
-    public OutboxEntry Add(TopicPartition destination, Func<long, OutboxEntry> make)
+    /// <summary>The sequence that the next entry for a destination has to have.</summary>
+    public long NextSequence(TopicPartition destination) => LaneOf(destination) is { IsMessage: false } lane ? lane.NextSequence : LastTold + 1;
+
+    /// <summary>Adds an entry with that sequence.</summary>
+    public void Add(OutboxEntry entry)
     {
-        var lane = LaneOf(destination);
-        var entry = make(lane.IsMessage ? ++LastTold : lane.NextSequence++);
-        Enqueue(lane, entry);
+        Enqueue(entry);
         added.Add(entry);
-        return entry;
     }
 
     /// <summary>The entries added since the last call, for a checkpoint.</summary>
@@ -175,13 +168,15 @@ internal sealed class Outbox
     public void Acknowledged(TopicPartition destination, long upToSequence)
     {
         if (!lanes.TryGetValue(destination, out var lane) || upToSequence <= lane.AcknowledgedUpTo) return;
+        var before = lane.Entries.Count;
         while (lane.Entries.TryPeek(out var entry) && entry.Sequence <= upToSequence)
         {
             lane.Entries.Dequeue();
             lane.AcknowledgedUpTo = entry.Sequence;
-            Tally(lane, -1, -entry.Value.Length);
-            removed.Add(destination);
+            Tally(lane, -1, -entry.Bytes);
         }
+
+        if (lane.Entries.Count < before) removed.Add(destination);
     }
 
     /// <summary>The broker has everything of a destination before this sequence, and does not take this entry. Null: it is not here any more.</summary>
@@ -191,13 +186,17 @@ internal sealed class Outbox
         if (!lanes.TryGetValue(destination, out var lane) || !lane.Entries.TryPeek(out var entry) || entry.Sequence != sequence) return null;
         Acknowledged(destination, sequence);
         held.Add(destination);
-        return entry;
+        return entry.Entry;
     }
 
-    private void Enqueue(Lane lane, OutboxEntry entry)
+    private Lane Enqueue(OutboxEntry entry)
     {
-        lane.Entries.Enqueue(entry);
+        var lane = LaneOf(entry.Destination);
+        if (lane.IsMessage) Restore(entry.Sequence);
+        else lane.NextSequence = Math.Max(lane.NextSequence, entry.Sequence + 1);
+        lane.Entries.Enqueue((entry, entry.Sequence, entry.Value.Length));
         Tally(lane, 1, entry.Value.Length);
+        return lane;
     }
 
     private void Tally(Lane lane, int entries, long bytes)
@@ -237,7 +236,9 @@ internal sealed class Outbox
 
         /// <summary>Of which source partition it tells.</summary>
         public readonly TopicPartition Source = MessageLane.Is(destination) ? MessageLane.SourceOf(destination.Topic) ?? default : default;
-        public readonly Queue<OutboxEntry> Entries = new();
+
+        /// <summary>With all that an acknowledgement asks of them: by then they have left the processor's cache.</summary>
+        public readonly Queue<(OutboxEntry Entry, long Sequence, int Bytes)> Entries = new();
         public long NextSequence;
         public long AcknowledgedUpTo = -1;
     }

@@ -33,6 +33,8 @@ public abstract class SynchronousModule : IModule
 /// <summary>What a module returned: a JSON object, or nothing.</summary>
 public readonly struct ModuleResult
 {
+    private const int LevelsMax = 64;
+
     private ModuleResult(ReadOnlyMemory<byte> json) => Json = json;
 
     /// <summary>No result for this station this time.</summary>
@@ -54,7 +56,9 @@ public readonly struct ModuleResult
     internal static string? Problem(ReadOnlySpan<byte> json)
     {
         if (!System.Text.Unicode.Utf8.IsValid(json)) return "the module returned something that is not UTF-8";
-        var reader = new System.Text.Json.Utf8JsonReader(json);
+        // The reader is for saying what is wrong.
+        if (json is [(byte)'{', ..] && Records.PlainJson.Value(json, 0, LevelsMax) == json.Length) return null;
+        var reader = new System.Text.Json.Utf8JsonReader(json, new() { MaxDepth = LevelsMax });
         try
         {
             if (!reader.Read() || reader.TokenType != System.Text.Json.JsonTokenType.StartObject)

@@ -39,7 +39,7 @@ internal sealed class MemberOwners
     public int OwnerOf(string name) => owners.TryGetValue(name, out var index) ? index : -1;
 
     /// <summary>The members in that order, as JSON writes them.</summary>
-    public IReadOnlyList<WrittenMember> Written => written ??=
+    public WrittenMember[] Written => written ??=
         [.. owners.Select(member =>
             new WrittenMember(member.Key, [(byte)',', (byte)'"', .. JsonEncodedText.Encode(member.Key).EncodedUtf8Bytes, (byte)'"', (byte)':'], member.Value))];
 
@@ -76,10 +76,21 @@ internal sealed class MemberOwners
 /// <param name="Owner">Place of the fragment that gives it.</param>
 internal sealed record WrittenMember(string Name, byte[] Prefix, int Owner);
 
-/// <summary>The owners of the last input of a module; mostly they are those of the next one. Of one thread.</summary>
+/// <summary>The owners of the last inputs of a module: stations differ in the topics that they have, but in few ways. Of one thread.</summary>
 internal sealed class LastOwners
 {
-    private MemberOwners? last;
+    private const int Kept = 8;
 
-    public MemberOwners Of(IReadOnlyList<TopicFragment> fragments) => last?.Fits(fragments) == true ? last : last = new MemberOwners(fragments);
+    // The one that was needed last in front.
+    private readonly List<MemberOwners> known = [];
+
+    public MemberOwners Of(IReadOnlyList<TopicFragment> fragments)
+    {
+        var index = 0;
+        while (index < known.Count && !known[index].Fits(fragments)) index++;
+        if (index == Kept) known.RemoveAt(--index);
+        if (index == known.Count) known.Add(new MemberOwners(fragments));
+        for (; index > 0; index--) (known[index - 1], known[index]) = (known[index], known[index - 1]);
+        return known[0];
+    }
 }

@@ -93,8 +93,7 @@ public sealed class ModuleInput
         var json = GetJson(name);
         if (json.IsEmpty) return default;
         // Records may be 64 levels deep, and stand some levels down in an input.
-        var reader = new Utf8JsonReader(json.Span, new JsonReaderOptions { MaxDepth = 128 });
-        return JsonElement.ParseValue(ref reader);
+        return JsonElement.Parse(json.Span, new JsonDocumentOptions { MaxDepth = 128 });
     }
 
     /// <summary>The member as numbers; see <see cref="InputFragment.TryGetSeries"/>.</summary>
@@ -124,59 +123,38 @@ public sealed class ModuleInput
     /// <summary>Writes the whole input as one JSON object in UTF-8; most of it goes from where it is held straight to the destination.</summary>
     public void WriteTo(IBufferWriter<byte> destination)
     {
-        using var writer = new Utf8JsonWriter(destination);
-        writer.WriteStartObject();
-        writer.WriteString("stationId", Station);
-        // Members are written past the writer, which goes on behind them.
-        writer.Flush();
+        using var frame = new PooledBuffer();
+        destination.Write(frame.Add("{\"stationId\":"u8).AddText(Station).Written);
         foreach (var member in owners.Written)
         {
             destination.Write(member.Prefix);
             fragments[member.Owner].Fragment!.WriteJson(member.Name, destination);
         }
 
-        if (Span is { } span) Write(writer, "_window", span);
-        WriteQuality(writer);
-        writer.WriteEndObject();
+        frame.Clear();
+        if (Span is { } span) Write(span, frame.Add(",\"_window\":"u8));
+        WriteQuality(frame.Add(",\"_data_quality\":"u8));
+        destination.Write(frame.Add("}"u8).Written);
     }
 
-    /// <summary>Writes a span as a member: <c>start</c> and <c>end</c> in ISO 8601, and the revision.</summary>
-    internal static void Write(Utf8JsonWriter writer, string name, EventSpan span)
-    {
-        writer.WriteStartObject(name);
-        writer.WriteString("start", span.Start);
-        writer.WriteString("end", span.End);
-        writer.WriteNumber("revision", span.Revision);
-        writer.WriteEndObject();
-    }
+    /// <summary>Writes a span as an object: <c>start</c> and <c>end</c> in ISO 8601, and the revision.</summary>
+    internal static void Write(EventSpan span, PooledBuffer json) =>
+        json.Add("{\"start\":"u8).AddText(span.Start).Add(",\"end\":"u8).AddText(span.End).Add(",\"revision\":"u8).AddNumber(span.Revision).Add("}"u8);
 
     /// <summary>The keys whose value another fragment changed, each once, in order of the first overwriting.</summary>
     internal static IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments) => new MemberOwners(fragments).FindOverwritten(fragments);
 
     private InputFragment? OwnerOf(string name) => owners.OwnerOf(name) is >= 0 and var index ? fragments[index].Fragment : null;
 
-    private void WriteQuality(Utf8JsonWriter writer)
+    private void WriteQuality(PooledBuffer json)
     {
-        writer.WriteStartObject("_data_quality");
-        WriteTexts(writer, "available_topics", Quality.AvailableTopics);
-        WriteTexts(writer, "missing_topics", Quality.MissingTopics);
-        WriteTexts(writer, "stale_topics", Quality.StaleTopics);
-        writer.WriteStartObject("failed_topics");
-        foreach (var (topic, reason) in Quality.FailedTopics) writer.WriteString(topic, reason);
-        writer.WriteEndObject();
-        writer.WriteNumber("total_topics", Quality.TotalTopics);
-        writer.WriteNumber("availability_ratio", Quality.AvailabilityRatio);
-        writer.WriteStartObject("age_seconds");
-        foreach (var (topic, seconds) in Quality.AgeSeconds) writer.WriteNumber(topic, seconds);
-        writer.WriteEndObject();
-        WriteTexts(writer, "overwritten", Quality.Overwritten);
-        writer.WriteEndObject();
-    }
-
-    internal static void WriteTexts(Utf8JsonWriter writer, string name, IReadOnlyList<string> texts)
-    {
-        writer.WriteStartArray(name);
-        foreach (var text in texts) writer.WriteStringValue(text);
-        writer.WriteEndArray();
+        json.Add("{\"available_topics\":"u8).AddTexts(Quality.AvailableTopics).Add(",\"missing_topics\":"u8).AddTexts(Quality.MissingTopics)
+            .Add(",\"stale_topics\":"u8).AddTexts(Quality.StaleTopics).Add(",\"failed_topics\":{"u8);
+        var (failed, ages) = (Quality.FailedTopics, Quality.AgeSeconds);
+        for (var index = 0; index < failed.Count; index++) json.Separate(index).AddText(failed[index].Key).Add(":"u8).AddText(failed[index].Value);
+        json.Add("},\"total_topics\":"u8).AddNumber(Quality.TotalTopics).Add(",\"availability_ratio\":"u8).AddNumber(Quality.AvailabilityRatio)
+            .Add(",\"age_seconds\":{"u8);
+        for (var index = 0; index < ages.Count; index++) json.Separate(index).AddText(ages[index].Key).Add(":"u8).AddNumber(ages[index].Value);
+        json.Add("},\"overwritten\":"u8).AddTexts(Quality.Overwritten).Add("}"u8);
     }
 }

@@ -13,7 +13,7 @@ internal readonly record struct RecentAnswer(
 /// <param name="BeganMs">When its last attempt was ordered, ms; 0 where another owner did.</param>
 /// <param name="TookMs">How long the module worked on it.</param>
 /// <param name="Without">Topics that its input did not have, and outputs that it had from before.</param>
-internal sealed record AnsweredCall(long BeganMs, long TookMs, IReadOnlyList<string> Without);
+internal readonly record struct AnsweredCall(long BeganMs, long TookMs, IReadOnlyList<string> Without);
 
 /// <summary>The last answers of one shard's stations, for people to look at. In memory only: a new owner begins with none.</summary>
 internal sealed class RecentAnswers

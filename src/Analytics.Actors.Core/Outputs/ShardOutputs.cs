@@ -215,6 +215,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     private void Pack<T>(SortedDictionary<TopicPartition, List<T>> lanes, long nowMs, Func<IEnumerable<T>, IMessage> envelope) where T : IMessage
     {
+        if (lanes.Count == 0) return;
         foreach (var (destination, waiting) in lanes)
         {
             for (var from = 0; from < waiting.Count;)
@@ -230,7 +231,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
                 var packed = waiting.GetRange(from, end - from);
                 from = end;
-                Outbox.Add(destination, sequence => new OutboxEntry(destination, sequence, null, envelope(packed).ToByteArray(), [], nowMs));
+                Outbox.Add(new OutboxEntry(destination, Outbox.NextSequence(destination), null, envelope(packed).ToByteArray(), [], nowMs));
             }
         }
 
@@ -247,16 +248,13 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 
     private Origin Add(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces)
     {
-        var destination = new TopicPartition(topic, Murmur2.Partition(key, settings.PartitionsOf(topic)));
-        Origin origin = default;
-        Outbox.Add(destination, sequence =>
-        {
-            origin = new Origin(settings.StoreId, shard, destination.Partition, sequence);
-            List<KeyValuePair<string, string>> headers = [KeyValuePair.Create(Header.Origin, origin.ToString())];
-            if (batchId.Length > 0) headers.Add(KeyValuePair.Create(Header.Batch, batchId));
-            foreach (var trace in traces.All) headers.Add(KeyValuePair.Create(Header.TraceParent, trace));
-            return new OutboxEntry(destination, sequence, System.Text.Encoding.UTF8.GetBytes(key), value, headers, nowMs);
-        });
+        var keyBytes = System.Text.Encoding.UTF8.GetBytes(key);
+        var destination = new TopicPartition(topic, Murmur2.Partition(keyBytes, settings.PartitionsOf(topic)));
+        var origin = new Origin(settings.StoreId, shard, destination.Partition, Outbox.NextSequence(destination));
+        var written = KeyValuePair.Create(Header.Origin, origin.ToString());
+        KeyValuePair<string, string>[] headers = batchId.Length > 0 ? [written, new(Header.Batch, batchId)] : [written];
+        if (traces.Newest is not null) headers = [.. headers, .. traces.All.Select(trace => KeyValuePair.Create(Header.TraceParent, trace))];
+        Outbox.Add(new OutboxEntry(destination, origin.Sequence, keyBytes, value, headers, nowMs));
         return origin;
     }
 }

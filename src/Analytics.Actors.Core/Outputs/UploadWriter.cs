@@ -3,6 +3,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Outputs;
 
@@ -16,35 +17,16 @@ internal static class UploadWriter
     /// </summary>
     /// <param name="results">Station id and result object, in the order of the expected stations.</param>
     public static byte[] Batch(
-        string batchId, string module, UploadFormat format, IReadOnlyList<KeyValuePair<string, ReadOnlyMemory<byte>>> results,
-        int expected, IReadOnlyList<string> failed, IReadOnlyList<string> missing, int revision, long nowMs)
+        string batchId, string module, UploadFormat format, in Few<KeyValuePair<string, ReadOnlyMemory<byte>>> results,
+        int expected, in Few<string> failed, in Few<string> missing, int revision, long nowMs)
     {
-        using var buffer = new PooledBuffer();
-        using var item = new PooledBuffer();
-        using (var writer = new Utf8JsonWriter(buffer))
-        {
-            writer.WriteStartObject();
-            writer.WriteString("batch_id", batchId);
-            writer.WriteString("module", module);
-            writer.WriteNumber("timestamp", nowMs / 1000.0);
-            writer.WriteStartArray(format == UploadFormat.Legacy ? "results" : "stations");
-            foreach (var (station, result) in results)
-            {
-                item.Clear();
-                WriteItem(station, result, item);
-                writer.WriteRawValue(item.Written, skipInputValidation: true);
-            }
-
-            writer.WriteEndArray();
-            writer.WriteNumber(format == UploadFormat.Legacy ? "stations_count" : "station_count", results.Count);
-            writer.WriteNumber("expected_count", expected);
-            ModuleInput.WriteTexts(writer, "failed", failed);
-            ModuleInput.WriteTexts(writer, "missing", missing);
-            writer.WriteNumber("revision", revision);
-            writer.WriteEndObject();
-        }
-
-        return buffer.ToArray();
+        using var json = new PooledBuffer();
+        json.Add("{\"batch_id\":"u8).AddText(batchId).Add(",\"module\":"u8).AddText(module).Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)
+            .Add(format == UploadFormat.Legacy ? ",\"results\":["u8 : ",\"stations\":["u8);
+        for (var index = 0; index < results.Count; index++) WriteItem(results[index].Key, results[index].Value, json.Separate(index));
+        return json.Add(format == UploadFormat.Legacy ? "],\"stations_count\":"u8 : "],\"station_count\":"u8).AddNumber(results.Count)
+            .Add(",\"expected_count\":"u8).AddNumber(expected).Add(",\"failed\":"u8).AddTexts(failed).Add(",\"missing\":"u8).AddTexts(missing)
+            .Add(",\"revision\":"u8).AddNumber(revision).Add("}"u8).ToArray();
     }
 
     /// <summary>
@@ -52,20 +34,10 @@ internal static class UploadWriter
     /// </summary>
     public static byte[] Single(string station, string module, ReadOnlyMemory<byte> result, EventSpan? span, long nowMs)
     {
-        using var buffer = new PooledBuffer();
-        using (var writer = new Utf8JsonWriter(buffer))
-        {
-            writer.WriteStartObject();
-            writer.WriteString("station_id", station);
-            writer.WriteString("module", module);
-            writer.WritePropertyName("output");
-            writer.WriteRawValue(result.Span, skipInputValidation: true);
-            if (span is { } window) ModuleInput.Write(writer, "window", window);
-            writer.WriteNumber("timestamp", nowMs / 1000.0);
-            writer.WriteEndObject();
-        }
-
-        return buffer.ToArray();
+        using var json = new PooledBuffer();
+        json.Add("{\"station_id\":"u8).AddText(station).Add(",\"module\":"u8).AddText(module).Add(",\"output\":"u8).Add(result.Span);
+        if (span is { } window) ModuleInput.Write(window, json.Add(",\"window\":"u8));
+        return json.Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0).Add("}"u8).ToArray();
     }
 
     /// <summary>
@@ -84,11 +56,7 @@ internal static class UploadWriter
         var members = Members(result.Span);
         // Written with an escape, the name may be there and not be seen.
         if (members.IndexOf("station_id"u8) >= 0 || members.Contains((byte)'\\')) members = Members(WithoutStation(result.Span));
-        to.Write("{"u8);
-        to.Write(members);
-        to.Write(members.IsEmpty ? "\"station_id\":\""u8 : ",\"station_id\":\""u8);
-        to.Write(JsonEncodedText.Encode(station).EncodedUtf8Bytes);
-        to.Write("\"}"u8);
+        to.Add("{"u8).Add(members).Separate(members.Length).Add("\"station_id\":"u8).AddText(station).Add("}"u8);
     }
 
     // What stands between an object's braces.

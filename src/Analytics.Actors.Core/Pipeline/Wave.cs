@@ -4,23 +4,23 @@ namespace Analytics.Actors.Core.Pipeline;
 /// <param name="IsConcerned">What begins the wave calls it; else only outputs of the wave do.</param>
 /// <param name="WaitsFor">The places of those before it whose outputs it waits for.</param>
 /// <param name="Batch">How its results are gathered; the deadline leaves those before it their own.</param>
-internal sealed record WaveMember(ModuleConfiguration Module, bool IsConcerned, IReadOnlyList<int> WaitsFor, BatchConfiguration Batch);
+internal sealed record WaveMember(ModuleConfiguration Module, bool IsConcerned, int[] WaitsFor, BatchConfiguration Batch);
 
 /// <summary>
 /// The modules that one cause concerns, by itself or through the outputs of others, each behind those that it depends on. In a station each of
 /// them is called once at most for that cause.
 /// </summary>
-internal sealed class Wave(IReadOnlyList<WaveMember> members)
+internal sealed class Wave(WaveMember[] members)
 {
     public static readonly Wave None = new([]);
 
-    public IReadOnlyList<WaveMember> Members => members;
+    public WaveMember[] Members => members;
 
-    public bool IsEmpty => members.Count == 0;
+    public bool IsEmpty => members.Length == 0;
 
     public WaveMember? Find(string module)
     {
-        for (var index = 0; index < members.Count; index++)
+        for (var index = 0; index < members.Length; index++)
             if (members[index].Module.Name == module) return members[index];
         return null;
     }
@@ -75,11 +75,11 @@ internal sealed class Waves
             var waitsFor = before.ConvertAll(topic => places[pipeline.Topics[topic].OutputOf!]);
             var earlierMs = waitsFor.Select(place => members[place].Batch.DeadlineMs).DefaultIfEmpty(0).Max();
             places.Add(module.Name, members.Count);
-            members.Add(new WaveMember(module, concerned.Contains(module.Name), waitsFor,
+            members.Add(new WaveMember(module, concerned.Contains(module.Name), [.. waitsFor],
                 earlierMs == 0 ? module.Batch : module.Batch with { DeadlineMs = module.Batch.DeadlineMs + earlierMs }));
         }
 
-        return new Wave(members);
+        return new Wave([.. members]);
     }
 
     /// <summary>The modules that read an output which stays in its station.</summary>

@@ -31,6 +31,13 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         return bytes.AsSpan(length);
     }
 
+    public PooledBuffer Add(scoped ReadOnlySpan<byte> more)
+    {
+        more.CopyTo(GetSpan(more.Length));
+        length += more.Length;
+        return this;
+    }
+
     /// <summary>What was written, until more is.</summary>
     public ReadOnlySpan<byte> Written => bytes.AsSpan(0, length);
 
@@ -53,7 +60,11 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     private void Reserve(int count)
     {
-        if (bytes.Length - length >= Math.Max(count, 1)) return;
+        if (bytes.Length - length < Math.Max(count, 1)) Grow(count);
+    }
+
+    private void Grow(int count)
+    {
         var larger = ArrayPool<byte>.Shared.Rent(Math.Max(checked(length + count), bytes.Length * 2));
         bytes.AsSpan(0, length).CopyTo(larger);
         ArrayPool<byte>.Shared.Return(bytes);

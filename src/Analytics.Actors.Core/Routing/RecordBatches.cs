@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Routing;
 
@@ -39,7 +40,7 @@ internal sealed class TopicBatches
         private readonly string batchId = topic.byRecord.Count == 0 ? "" : record.Origin is { Length: > 0 } origin
             ? $"{record.Partition.Topic}:{origin}"
             : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{record.Partition.Topic}:{record.Partition.Partition}:{record.Offset}");
-        private readonly List<string> stations = [];
+        private Few<string> stations;
         private readonly long recordMs = RecordTimestamp.Read(record.TimestampMs);
         private long timeMs;
 

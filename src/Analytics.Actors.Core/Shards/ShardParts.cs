@@ -137,7 +137,7 @@ internal sealed class ShardParts
         foreach (var batch in arrived.Batches.Span)
         {
             if (!batch.Home) continue;
-            batches.Open(batch.Module, new BatchDebt(batch.BatchId, arrived.Source, arrived.Place.Offset, null, true), IdOf(part), false, nowMs);
+            batches.Open(batch.Module, new BatchDebt(batch.BatchId, arrived.Source, arrived.Place.Offset, null, true), station?.Id ?? IdOf(part), false, nowMs);
         }
 
         var name = record.Replay?.Topic ?? record.Topic;

@@ -101,14 +101,15 @@ internal static class StationRows
         var state = new StationState();
         foreach (var queue in station.Queues.All)
         {
+            if (queue.Count == 0) continue;
             foreach (var trigger in queue.All) state.Triggers.Add(SaveTrigger(trigger));
         }
 
-        foreach (var (topic, seconds) in station.WaitingForSecond)
+        foreach (var seconds in station.WaitingForSecond.All)
         {
             foreach (var (second, waiting) in seconds)
             {
-                var message = new WaitingSecond { Topic = topic, Second = second };
+                var message = new WaitingSecond { Topic = seconds.Name, Second = second };
                 foreach (var (module, debt) in waiting)
                 {
                     message.Batches.Add(new WaitingBatch { Module = module, Batch = BatchStateMessage.ToMessage(debt) });
@@ -137,7 +138,7 @@ internal static class StationRows
             Unasked = !trigger.IsCalled,
             OfWave = trigger.IsOfWave,
         };
-        state.Awaits.AddRange(trigger.Awaits);
+        if (trigger.IsAwaiting) state.Awaits.AddRange(trigger.Awaits);
         foreach (var debt in trigger.Debts) state.Batches.Add(BatchStateMessage.ToMessage(debt));
         if (trigger.Captured is { } captured)
         {
@@ -194,7 +195,7 @@ internal static class StationRows
             else
             {
                 trigger.Pinned = topics;
-                if (trigger.Awaits.Count > 0 || !trigger.IsCalled)
+                if (trigger.IsAwaiting || !trigger.IsCalled)
                 {
                     queue.Add(trigger);
                     continue;

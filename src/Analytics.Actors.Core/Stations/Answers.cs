@@ -54,7 +54,7 @@ internal static class Answers
     private static void Give(Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookMs)
     {
         var outputs = station.Around.Outputs;
-        var call = trigger is { Attempts: > 0, Captured: { } input } ? new AnsweredCall(trigger.BeganMs, tookMs, input.Without) : null;
+        AnsweredCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new AnsweredCall(trigger.BeganMs, tookMs, input.Without) : null;
         foreach (var debt in trigger.Debts) outputs.Answer(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call);
         if (trigger.Debts.Count == 0) outputs.Recent.Add(new RecentAnswer(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }

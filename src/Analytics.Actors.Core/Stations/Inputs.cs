@@ -12,11 +12,12 @@ internal static class Inputs
     /// <summary>The required topics that have no data now; empty: the call may begin.</summary>
     /// <param name="pinned">See <see cref="Trigger.Pinned"/>.</param>
     public static IReadOnlyList<string> Missing(
-        Station station, ModuleConfiguration module, IReadOnlyList<CapturedTopic> pinned, long nowMs)
+        Station station, ModuleConfiguration module, CapturedTopic[] pinned, long nowMs)
     {
         List<string>? missing = null;
-        foreach (var topic in module.RequiredTopics)
+        for (var index = 0; index < module.RequiredTopics.Count; index++)
         {
+            var topic = module.RequiredTopics[index];
             var isThere = Find(pinned, topic) is { MayStillCome: false } brought
                 ? brought.Status != TopicStatus.Missing
                 : HasData(WindowOf(station, topic), nowMs);
@@ -60,8 +61,8 @@ internal static class Inputs
 
     /// <summary>Of all topics of the module what there is now, for a call that waits for the outputs of others.</summary>
     /// <param name="awaited">Their calls.</param>
-    public static IReadOnlyList<CapturedTopic> PinAll(
-        Station station, ModuleConfiguration module, IReadOnlyList<CapturedTopic> pinned, IReadOnlyList<Trigger> awaited,
+    public static CapturedTopic[] PinAll(
+        Station station, ModuleConfiguration module, CapturedTopic[] pinned, in Few<Trigger> awaited,
         long nowMs)
     {
         List<CapturedTopic> all = new(module.Topics.Count);
@@ -73,13 +74,13 @@ internal static class Inputs
             else if (Capture(topic, WindowOf(station, topic), nowMs) is { Status: not TopicStatus.Missing } captured) all.Add(captured);
         }
 
-        return all;
+        return [.. all];
     }
 
     /// <summary>The output of a module takes the place of what was pinned of its topic.</summary>
     /// <param name="isNew">It gave this one for the very input; else that of before has to do.</param>
-    public static IReadOnlyList<CapturedTopic> PinOutput(
-        Station station, IReadOnlyList<CapturedTopic> pinned, string output, bool isNew, long nowMs) =>
+    public static CapturedTopic[] PinOutput(
+        Station station, CapturedTopic[] pinned, string output, bool isNew, long nowMs) =>
         [.. pinned.Where(topic => topic.Topic != output), Capture(output, WindowOf(station, output), nowMs) with { IsStale = !isNew }];
 
     /// <summary>The input with the module's own last result, which may be younger than the rest: calls before this one had still to end.</summary>
@@ -88,7 +89,7 @@ internal static class Inputs
         Topics = [.. input.Topics.Select(topic => topic.Topic == module.OutputTopic ? Capture(topic.Topic, WindowOf(station, topic.Topic), nowMs) : topic)],
     };
 
-    private static bool IsOutputOf(IReadOnlyList<Trigger> awaited, TopicConfiguration topic)
+    private static bool IsOutputOf(in Few<Trigger> awaited, TopicConfiguration topic)
     {
         if (topic.OutputOf is null) return false;
         for (var index = 0; index < awaited.Count; index++)
@@ -96,9 +97,9 @@ internal static class Inputs
         return false;
     }
 
-    private static CapturedTopic? Find(IReadOnlyList<CapturedTopic> pinned, string topic)
+    private static CapturedTopic? Find(CapturedTopic[] pinned, string topic)
     {
-        for (var index = 0; index < pinned.Count; index++)
+        for (var index = 0; index < pinned.Length; index++)
             if (pinned[index].Topic == topic) return pinned[index];
         return null;
     }
@@ -125,7 +126,6 @@ internal static class Inputs
     }
 
     private static TopicWindow? WindowOf(Station station, string topic) =>
-        station.Around.Pipeline.Topics[topic].Scope == TopicScope.Global
-            ? station.Around.Globals.Find(topic)
-            : station.Windows.GetValueOrDefault(topic);
+        station.FindWindow(topic) is { Topic.Scope: not TopicScope.Global } own ? own
+        : station.Around.Pipeline.Topics[topic].Scope == TopicScope.Global ? station.Around.Globals.Find(topic) : null;
 }

@@ -40,7 +40,7 @@ internal sealed class ModuleQueue(string module) : INamed
     public Trigger? Latest => ReadyCount > 0 && ready![^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 
     /// <summary>The next trigger, where no output came that would have called the module: it answers nothing, once all before it have answered.</summary>
-    public Trigger? Unasked => Running is null && ReadyCount > 0 && ready![0] is { IsCalled: false, Awaits.Count: 0, Captured: null } next ? next : null;
+    public Trigger? Unasked => Running is null && ReadyCount > 0 && ready![0] is { IsCalled: false, IsAwaiting: false, Captured: null } next ? next : null;
 
     private int ReadyCount => ready?.Count ?? 0;
 

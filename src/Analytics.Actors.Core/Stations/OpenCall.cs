@@ -17,7 +17,7 @@ internal sealed record OpenCall(string Module, string State, int Attempts, long?
            select new OpenCall(
                queue.Key,
                trigger == queue.Value.Running ? "running"
-                   : trigger.Awaits.Count > 0 || !trigger.IsCalled ? "waiting"
+                   : trigger.IsAwaiting || !trigger.IsCalled ? "waiting"
                    : trigger.Captured is null ? "incomplete" : trigger.RetryDueMs > 0 ? "retry" : "queued",
                trigger.Attempts, trigger.Captured?.TimeMs,
                trigger.Captured is null ? trigger.IncompleteDueMs : trigger != queue.Value.Running && trigger.RetryDueMs > 0 ? trigger.RetryDueMs : null,

@@ -19,7 +19,7 @@ internal readonly record struct PartArrival(
     public string? TraceParent { get; init; }
 
     /// <summary>The batches that wait for an answer to it, by module.</summary>
-    public IReadOnlyList<(string Module, BatchDebt Debt)> Owed()
+    public (string Module, BatchDebt Debt)[] Owed()
     {
         if (Batches.Length == 0) return [];
         var owed = new (string, BatchDebt)[Batches.Length];

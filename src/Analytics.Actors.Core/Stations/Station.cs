@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -293,9 +294,7 @@ internal sealed class Station
     /// <summary>Answers every batch of a part with nothing.</summary>
     public static void AnswerNothing(ShardOutputs outputs, string station, in PartArrival part, string reason, long nowMs)
     {
-        var owed = part.Owed();
-        for (var index = 0; index < owed.Count; index++)
-            outputs.Answer(station, owed[index].Module, owed[index].Debt, Outcome.Nothing, default, reason, 0, nowMs);
+        foreach (var (module, debt) in part.Owed()) outputs.Answer(station, module, debt, Outcome.Nothing, default, reason, 0, nowMs);
     }
 
     // What follows is for the station's own parts.
@@ -306,7 +305,7 @@ internal sealed class Station
 
     internal void Touch(TopicWindow window) => windows.Touch(window);
 
-    internal void Begin(Wave wave, IReadOnlyList<CapturedTopic> pinned, long nowMs, EventSpan span) => calls.Begin(this, wave, [], pinned, nowMs, span);
+    internal void Begin(Wave wave, CapturedTopic[] pinned, long nowMs, EventSpan span) => calls.Begin(this, wave, [], pinned, nowMs, span);
 
     /// <summary>Takes the result of a module into the window of its output. False where that does not take it.</summary>
     internal bool Take(TopicConfiguration output, ReadOnlyMemory<byte> result, long nowMs)
@@ -361,7 +360,7 @@ internal sealed class Station
         var owed = seconds.Take(window.Topic.Name, closed.Second);
         isDirty |= owed is not null;
         var wave = window.Context.Wave;
-        calls.Begin(this, wave, owed ?? [], wave.IsEmpty ? [] : [Inputs.Pin(window, closed.Fragment!)], nowMs);
+        calls.Begin(this, wave, CollectionsMarshal.AsSpan(owed), wave.IsEmpty ? [] : [Inputs.Pin(window, closed.Fragment!)], nowMs);
     }
 
     private void AnswerSeconds(string? topic, string reason, long nowMs)

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -63,29 +64,29 @@ internal struct StationCalls
     /// <param name="pinned">What the cause itself brings of topics.</param>
     /// <param name="traceParent">That of the record which is the cause.</param>
     public void Begin(
-        Station station, Wave wave, IReadOnlyList<(string Module, BatchDebt Debt)> owed, IReadOnlyList<CapturedTopic> pinned, long nowMs,
+        Station station, Wave wave, ReadOnlySpan<(string Module, BatchDebt Debt)> owed, CapturedTopic[] pinned, long nowMs,
         EventSpan? span = null, string? traceParent = null)
     {
-        if (wave.IsEmpty && owed.Count == 0) return;
+        if (wave.IsEmpty && owed.Length == 0) return;
         var members = wave.Members;
-        var begun = members.Count > 1 ? new Trigger?[members.Count] : [];
-        for (var index = 0; index < members.Count; index++)
+        var begun = members.Length > 1 ? new Trigger?[members.Length] : [];
+        for (var index = 0; index < members.Length; index++)
         {
             var member = members[index];
             // A window of event time is that of the module which is called for it.
             var (own, ownSpan) = span is null || member.IsConcerned ? (pinned, span) : ([], null);
-            List<Trigger>? awaited = null;
+            Few<Trigger> awaited = default;
             foreach (var place in member.WaitsFor)
             {
-                if (begun[place] is { } before && !IsGivenUp(before, nowMs)) (awaited ??= []).Add(before);
+                if (begun[place] is { } before && !IsGivenUp(before, nowMs)) awaited.Add(before);
                 else own = Inputs.PinOutput(station, own, members[place].Module.OutputTopic, false, nowMs);
             }
 
-            var trigger = Fire(station, member, awaited ?? [], DebtsOf(owed, member.Module.Name), own, nowMs, ownSpan, traceParent);
+            var trigger = Fire(station, member, awaited, owed, own, nowMs, ownSpan, traceParent);
             if (begun.Length > 0) begun[index] = trigger;
         }
 
-        for (var index = 0; index < owed.Count; index++)
+        for (var index = 0; index < owed.Length; index++)
         {
             if (wave.Find(owed[index].Module) is null)
                 Answers.GiveNothing(station, owed[index].Module, owed[index].Debt, "the module is gone or no longer triggered by this topic", nowMs);
@@ -212,7 +213,7 @@ internal struct StationCalls
         // What they wait for may have gone with its module.
         foreach (var queue in queues.All)
         {
-            foreach (var trigger in queue.All.Where(trigger => trigger.Awaits.Count > 0).ToList())
+            foreach (var trigger in queue.All.Where(trigger => trigger.IsAwaiting).ToList())
             {
                 var module = modules[queue.Name];
                 trigger.Awaits.RemoveAll(id =>
@@ -221,7 +222,7 @@ internal struct StationCalls
                     before.Followers.Add(trigger);
                     return false;
                 });
-                if (trigger.Awaits.Count == 0) Complete(station, module, queue, trigger, nowMs);
+                if (!trigger.IsAwaiting) Complete(station, module, queue, trigger, nowMs);
             }
         }
     }
@@ -231,15 +232,15 @@ internal struct StationCalls
 
     // Null where it answers nothing at once.
     private Trigger? Fire(
-        Station station, WaveMember member, IReadOnlyList<Trigger> awaited, List<BatchDebt> debts, IReadOnlyList<CapturedTopic> pinned, long nowMs,
-        EventSpan? span, string? traceParent)
+        Station station, WaveMember member, in Few<Trigger> awaited, ReadOnlySpan<(string Module, BatchDebt Debt)> owed, CapturedTopic[] pinned,
+        long nowMs, EventSpan? span, string? traceParent)
     {
         var (module, around) = (member.Module, station.Around);
-        if (station.IsPaused) return AnswerNothing(station, module, debts, PausedReason, nowMs);
-        if (awaited.Count == 0 && !member.IsConcerned) return AnswerNothing(station, module, debts, NoOutputReason, nowMs);
+        if (station.IsPaused) return AnswerNothing(station, module, owed, PausedReason, nowMs);
+        if (awaited.Count == 0 && !member.IsConcerned) return AnswerNothing(station, module, owed, NoOutputReason, nowMs);
         // What an output may still bring is looked for when it is there.
         IReadOnlyList<string> missing = awaited.Count > 0 ? [] : Inputs.Missing(station, module, pinned, nowMs);
-        if (missing.Count > 0 && module.OnIncomplete == IncompletePolicy.Wait) return AnswerNothing(station, module, debts, NotReady(missing), nowMs);
+        if (missing.Count > 0 && module.OnIncomplete == IncompletePolicy.Wait) return AnswerNothing(station, module, owed, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
         var queue = Of(module.Name);
@@ -256,7 +257,8 @@ internal struct StationCalls
             queue.Remove(trigger);
         }
 
-        foreach (var debt in debts) trigger.Owe(debt);
+        foreach (ref readonly var one in owed)
+            if (one.Module == module.Name) trigger.Owe(one.Debt);
         trigger.Follow(traceParent);
         trigger.IsCalled |= member.IsConcerned;
         trigger.Pinned = pinned;
@@ -269,7 +271,7 @@ internal struct StationCalls
             before.Followers.Add(trigger);
         }
 
-        if (trigger.Awaits.Count > 0)
+        if (trigger.IsAwaiting)
         {
             trigger.Pinned = Inputs.PinAll(station, module, pinned, awaited, nowMs);
             queue.Add(trigger);
@@ -287,9 +289,11 @@ internal struct StationCalls
         return trigger;
     }
 
-    private static Trigger? AnswerNothing(Station station, ModuleConfiguration module, List<BatchDebt> debts, string reason, long nowMs)
+    private static Trigger? AnswerNothing(
+        Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, BatchDebt Debt)> owed, string reason, long nowMs)
     {
-        foreach (var debt in debts) Answers.GiveNothing(station, module.Name, debt, reason, nowMs);
+        foreach (ref readonly var one in owed)
+            if (one.Module == module.Name) Answers.GiveNothing(station, module.Name, one.Debt, reason, nowMs);
         return null;
     }
 
@@ -360,7 +364,7 @@ internal struct StationCalls
                 trigger.Owe(batch);
             }
 
-            if (trigger.Awaits.Count == 0) Complete(station, reader, Of(reader.Name), trigger, nowMs);
+            if (!trigger.IsAwaiting) Complete(station, reader, Of(reader.Name), trigger, nowMs);
         }
     }
 
@@ -408,12 +412,4 @@ internal struct StationCalls
             TraceParent = answered.Traces.Newest,
         }
         : answered.Debts is [{ IsHome: true } debt] ? debt : null;
-
-    private static List<BatchDebt> DebtsOf(IReadOnlyList<(string Module, BatchDebt Debt)> owed, string module)
-    {
-        List<BatchDebt> debts = [];
-        for (var index = 0; index < owed.Count; index++)
-            if (owed[index].Module == module) debts.Add(owed[index].Debt);
-        return debts;
-    }
 }

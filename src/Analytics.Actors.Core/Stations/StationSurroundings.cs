@@ -36,7 +36,7 @@ internal sealed class StationSurroundings
     public CallRegister Calls { get; }
 
     /// <summary>Enabled modules by name.</summary>
-    public IReadOnlyDictionary<string, ModuleConfiguration> Modules { get; }
+    public Dictionary<string, ModuleConfiguration> Modules { get; }
     public IReadOnlyList<ModuleConfiguration> IntervalModules { get; }
 
     /// <summary>
@@ -74,5 +74,4 @@ internal sealed class StationSurroundings
         if (!owners.TryGetValue(module.Name, out var last)) owners.Add(module.Name, last = new LastOwners());
         return last;
     }
-
 }

@@ -11,6 +11,9 @@ namespace Analytics.Actors.Core.Stations;
 internal sealed class Trigger(long id, string module)
 {
     private TraceParents traces;
+    private Few<BatchDebt> debts;
+    private Few<Trigger> followers;
+    private List<long>? awaits;
 
     /// <summary>The shard's number of this trigger; never used twice.</summary>
     public long Id { get; } = id;
@@ -18,15 +21,18 @@ internal sealed class Trigger(long id, string module)
     public string Module { get; } = module;
 
     /// <summary>The batches that its answer answers: several where triggers were coalesced or a second had several orders.</summary>
-    public List<BatchDebt> Debts { get; } = new(1);
+    public ref readonly Few<BatchDebt> Debts => ref debts;
 
     /// <summary>
     /// The triggers of modules that it depends on, in the same station, whose answers it waits for. What it has of other topics is pinned meanwhile.
     /// </summary>
-    public List<long> Awaits { get; } = [];
+    public List<long> Awaits => awaits ??= [];
+
+    /// <summary>There are such.</summary>
+    public bool IsAwaiting => awaits?.Count > 0;
 
     /// <summary>The triggers that wait for the answer of this one, or have: a queue may be too long to be searched at each answer.</summary>
-    public List<Trigger> Followers { get; } = [];
+    public ref Few<Trigger> Followers => ref followers;
 
     /// <summary>A record, a timer or an output has asked for the call. One that still awaits outputs may find that nothing does.</summary>
     public bool IsCalled { get; set; }
@@ -60,7 +66,7 @@ internal sealed class Trigger(long id, string module)
     /// <summary>
     /// Topics whose data the trigger itself brings (a closed second of orders, the entries of a span); kept while other topics are still missing.
     /// </summary>
-    public IReadOnlyList<CapturedTopic> Pinned { get; set; } = [];
+    public CapturedTopic[] Pinned { get; set; } = [];
 
     /// <summary>The span of event time that the module is called for; null where it is called for none.</summary>
     public EventSpan? Span { get; init; }
@@ -71,7 +77,7 @@ internal sealed class Trigger(long id, string module)
     /// <summary>One more batch waits for its answer.</summary>
     public void Owe(in BatchDebt debt)
     {
-        Debts.Add(debt);
+        debts.Add(debt);
         traces.Add(debt.TraceParent);
     }
 
@@ -97,7 +103,7 @@ internal readonly record struct CapturedTopic(
 }
 
 /// <summary>An input at the moment of its trigger: immutable fragments, shared with the windows that made them.</summary>
-internal sealed record CapturedInput(long TimeMs, IReadOnlyList<CapturedTopic> Topics)
+internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 {
     /// <summary>Of the module's earlier inputs; null: none.</summary>
     internal LastOwners? Owners { get; init; }
@@ -110,7 +116,7 @@ internal sealed record CapturedInput(long TimeMs, IReadOnlyList<CapturedTopic> T
         get
         {
             List<string>? without = null;
-            for (var index = 0; index < Topics.Count; index++)
+            for (var index = 0; index < Topics.Length; index++)
                 if (Topics[index] is { Status: not TopicStatus.Available } or { IsStale: true }) (without ??= []).Add(Topics[index].Topic);
             return without ?? (IReadOnlyList<string>)[];
         }
@@ -119,21 +125,27 @@ internal sealed record CapturedInput(long TimeMs, IReadOnlyList<CapturedTopic> T
     /// <summary>The input that the module gets.</summary>
     public ModuleInput ToModuleInput(string station)
     {
-        var fragments = new List<TopicFragment>(Topics.Count);
-        var available = new List<string>(Topics.Count);
+        var (availableCount, fragmentCount) = (0, 0);
+        foreach (ref readonly var topic in Topics.AsSpan())
+        {
+            if (topic.Status != TopicStatus.Available) continue;
+            availableCount++;
+            if (topic.Fragment is not null) fragmentCount++;
+        }
+
+        var (fragments, available, ages) = (new TopicFragment[fragmentCount], new string[availableCount], new KeyValuePair<string, double>[availableCount]);
+        (availableCount, fragmentCount) = (0, 0);
         List<string>? missing = null;
         List<string>? stale = null;
         List<KeyValuePair<string, string>>? failed = null;
-        var ages = new List<KeyValuePair<string, double>>(Topics.Count);
-        for (var index = 0; index < Topics.Count; index++)
+        foreach (ref readonly var topic in Topics.AsSpan())
         {
-            var topic = Topics[index];
             switch (topic.Status)
             {
                 case TopicStatus.Available:
-                    available.Add(topic.Topic);
-                    ages.Add(KeyValuePair.Create(topic.Topic, topic.AgeSeconds));
-                    if (topic.Fragment is not null) fragments.Add(new TopicFragment(topic.Topic, topic.Fragment));
+                    available[availableCount] = topic.Topic;
+                    ages[availableCount++] = KeyValuePair.Create(topic.Topic, topic.AgeSeconds);
+                    if (topic.Fragment is not null) fragments[fragmentCount++] = new TopicFragment(topic.Topic, topic.Fragment);
                     if (topic.IsStale) (stale ??= []).Add(topic.Topic);
                     break;
                 case TopicStatus.Failed:
@@ -154,7 +166,7 @@ internal sealed record CapturedInput(long TimeMs, IReadOnlyList<CapturedTopic> T
                 MissingTopics = missing ?? (IReadOnlyList<string>)[],
                 StaleTopics = stale ?? (IReadOnlyList<string>)[],
                 FailedTopics = failed ?? (IReadOnlyList<KeyValuePair<string, string>>)[],
-                TotalTopics = Topics.Count,
+                TotalTopics = Topics.Length,
                 AgeSeconds = ages,
                 Overwritten = owners.FindOverwritten(fragments),
             },

@@ -32,7 +32,7 @@ internal struct StationSeconds
     }
 
     /// <summary>A second has closed. Null: nothing waits for any second of the topic.</summary>
-    public IReadOnlyList<(string Module, BatchDebt Debt)>? Take(string topic, long second)
+    public List<(string Module, BatchDebt Debt)>? Take(string topic, long second)
     {
         if (!topics.TryGetValue(topic, out var seconds)) return null;
         seconds.Remove(second, out var waiting);

@@ -132,7 +132,7 @@ internal sealed class AppendWindow : TopicWindow
         ShapeKind.Columns => ColumnsShape.Shape(plan, entries[^1].Item),
         ShapeKind.Aligned => AlignedShape.Shape(plan, entries),
         ShapeKind.Tariff => FieldsShape.ShapeTariff(plan, entries[^1].Item),
-        ShapeKind.Flat => FieldsShape.ShapeFlat(entries[^1].Item),
+        ShapeKind.Flat => FieldsShape.ShapeFlat(plan, entries[^1].Item),
         _ => FieldsShape.Shape(plan, entries),
     };
 

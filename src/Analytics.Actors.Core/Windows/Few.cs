@@ -20,10 +20,27 @@ internal struct Few<T> : IReadOnlyList<T>
         Count++;
     }
 
-    public readonly IEnumerator<T> GetEnumerator()
-    {
-        for (var index = 0; index < Count; index++) yield return this[index];
-    }
+    public readonly Enumerator GetEnumerator() => new(this);
+
+    readonly IEnumerator<T> IEnumerable<T>.GetEnumerator() => GetEnumerator();
 
     readonly IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+    /// <summary>Goes through the items that were there when it was made.</summary>
+    public struct Enumerator(Few<T> items) : IEnumerator<T>
+    {
+        private int index = -1;
+
+        public readonly T Current => items[index];
+
+        readonly object? IEnumerator.Current => Current;
+
+        public bool MoveNext() => ++index < items.Count;
+
+        public void Reset() => index = -1;
+
+        public readonly void Dispose()
+        {
+        }
+    }
 }

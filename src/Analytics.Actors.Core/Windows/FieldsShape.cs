@@ -17,7 +17,7 @@ internal static class FieldsShape
         var isList = (topic.Pad && topic.Window > 1) || topic.IsOfSpan;
         if (plan.Fields.Length == 0)
         {
-            if (entries.Length == 1 && !isList) return ShapeFlat(entries[0].Item);
+            if (entries.Length == 1 && !isList) return ShapeFlat(plan, entries[0].Item);
             return ShapeAllMembers(plan, entries);
         }
 
@@ -25,9 +25,11 @@ internal static class FieldsShape
     }
 
     /// <summary>All members of one entry.</summary>
-    public static InputFragment? ShapeFlat(ReadOnlyMemory<byte> item)
+    public static InputFragment? ShapeFlat(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
+        if (JsonFragment.OfUsual(item, plan.UsualNames) is { } usual) return usual;
         if (!JsonFragment.TryParse(item, out var fragment)) throw new ShapeException("the entry is not well-formed");
+        plan.UsualNames = [.. fragment.Names];
         return fragment.Names.Count == 0 ? null : fragment;
     }
 
@@ -107,7 +109,7 @@ internal static class FieldsShape
         var names = new List<string>();
         for (var i = 0; i < entries.Length; i++)
         {
-            if (ShapeFlat(entries[i].Item) is not { } fragment) continue;
+            if (ShapeFlat(plan, entries[i].Item) is not { } fragment) continue;
             foreach (var name in fragment.Names)
             {
                 if (!columns.TryGetValue(name, out var column))

@@ -1,4 +1,4 @@
-using System.Buffers;
+using System.Text.Encodings.Web;
 using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Core.Windows;
@@ -6,29 +6,15 @@ namespace Analytics.Actors.Core.Windows;
 /// <summary>Fragments as one JSON object, for what must outlive the window (superseded inputs); see <see cref="JsonFragment.Parse"/>.</summary>
 internal static class FragmentJson
 {
-    /// <summary>Writes the fragment's members, in their order, as one JSON object.</summary>
-    public static void WriteJson(this InputFragment fragment, IBufferWriter<byte> destination)
-    {
-        destination.Write("{"u8);
-        var isFirst = true;
-        foreach (var name in fragment.Names)
-        {
-            if (!isFirst) destination.Write(","u8);
-            isFirst = false;
-            destination.Write(JsonBuilder.Quote(name));
-            destination.Write(":"u8);
-            fragment.WriteJson(name, destination);
-        }
-
-        destination.Write("}"u8);
-    }
-
-    /// <summary>The fragment as one JSON object in UTF-8.</summary>
+    /// <summary>The fragment's members, in their order, as one JSON object in UTF-8.</summary>
     public static byte[] ToJsonObject(this InputFragment fragment)
     {
-        using var buffer = new PooledBuffer();
-        fragment.WriteJson(buffer);
-        return buffer.ToArray();
+        using var json = new PooledBuffer();
+        json.Add("{"u8);
+        var names = fragment.Names;
+        for (var index = 0; index < names.Count; index++)
+            fragment.WriteJson(names[index], json.Separate(index).AddText(names[index], JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Add(":"u8));
+        return json.Add("}"u8).ToArray();
     }
 
     /// <summary>The fragment, which may be null, with one member more.</summary>

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records;
 
@@ -39,6 +40,29 @@ internal sealed class JsonFragment : InputFragment
     {
         if (TryParse(objectJson, out var fragment)) return fragment;
         throw new FormatException("The bytes are not one JSON object with decodable member names.");
+    }
+
+    /// <summary>
+    /// An object that has just these members in this order, without blanks between them, as one result of a module after another has; null for any other.
+    /// </summary>
+    /// <param name="names">Each once.</param>
+    internal static JsonFragment? OfUsual(ReadOnlyMemory<byte> objectJson, string[] names)
+    {
+        const int LevelsMax = 64;
+        var json = objectJson.Span;
+        var values = new ReadOnlyMemory<byte>[names.Length];
+        var at = 0;
+        for (var index = 0; index < names.Length; index++)
+        {
+            if (!json[at..].StartsWith(index == 0 ? "{\""u8 : ",\""u8)) return null;
+            var colon = PlainJson.Text(json, at + 1);
+            if (PlainJson.At(json, colon) != ':') return null;
+            var name = json[(at + 2)..(colon - 1)];
+            if (name.Contains((byte)'\\') || !Ascii.Equals(name, names[index]) || (at = PlainJson.Value(json, colon + 1, LevelsMax)) < 0) return null;
+            values[index] = objectJson[(colon + 1)..at];
+        }
+
+        return at > 0 && json[at..] is [(byte)'}'] ? new JsonFragment(names, values) : null;
     }
 
     /// <summary>All members of an object; of a name written twice the last value counts.</summary>

@@ -75,11 +75,10 @@ internal sealed class ModulePool : IDisposable
         }
     }
 
-    /// <summary>Begins calls, those of a place in their order.</summary>
+    /// <summary>Begins calls, those of a module in their order.</summary>
     public void Begin(IReadOnlyList<ModuleCall> calls)
     {
-        if (calls is [var single]) PlaceOf(single.Module)?.Enqueue(calls, answered);
-        else foreach (var ofPlace in calls.GroupBy(call => PlaceOf(call.Module))) ofPlace.Key?.Enqueue([.. ofPlace], answered);
+        foreach (var ofModule in calls.GroupBy(call => call.Module.Name)) PlaceOf(ofModule.First().Module)?.Enqueue([.. ofModule], answered);
     }
 
     /// <summary>The shard's calls are of no more use: those that wait are dropped, those that run are asked to end.</summary>

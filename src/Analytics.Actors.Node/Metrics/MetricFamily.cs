@@ -18,6 +18,9 @@ internal sealed class MetricFamily
     private readonly string type;
     private readonly double[]? bounds;
 
+    // Measurements of one series come in runs.
+    private Series? last;
+
     public MetricFamily(Instrument instrument)
     {
         this.instrument = instrument;
@@ -42,10 +45,11 @@ internal sealed class MetricFamily
 
     public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
-        if (!byLabels.TryGetValue(labels, out var one))
+        var one = last;
+        if (one is null || !LabelComparer.Instance.Equals(labels, one.Labels))
         {
-            byLabels.TryAdd(labels, new Series(bounds?.Length ?? 0));
-            if (!byLabels.TryGetValue(labels, out one)) return;
+            if (!byLabels.TryGetValue(labels, out one)) one = series.GetOrAdd(labels.ToArray(), all => new Series(all, bounds?.Length ?? 0));
+            if (!instrument.IsObservable) last = one;
         }
 
         lock (one)
@@ -53,8 +57,9 @@ internal sealed class MetricFamily
             one.Value = type == "gauge" ? value : one.Value + value;
             if (bounds is null) return;
             // A bound belongs to its bucket.
-            var bucket = Array.BinarySearch(bounds, value);
-            one.Counts[bucket >= 0 ? bucket : ~bucket]++;
+            var bucket = 0;
+            while (bucket < bounds.Length && value > bounds[bucket]) bucket++;
+            one.Counts[bucket]++;
         }
     }
 
@@ -94,8 +99,10 @@ internal sealed class MetricFamily
     private static IReadOnlyList<T> Buckets<T>(InstrumentAdvice<T>? advice) where T : struct =>
         advice?.HistogramBucketBoundaries ?? throw new ArgumentException("A histogram must name its buckets.");
 
-    private sealed class Series(int bounds)
+    private sealed class Series(KeyValuePair<string, object?>[] labels, int bounds)
     {
+        public readonly KeyValuePair<string, object?>[] Labels = labels;
+
         /// <summary>Measurements per bucket, not yet added up; the last one is for those above every bound.</summary>
         public readonly long[] Counts = new long[bounds + 1];
 

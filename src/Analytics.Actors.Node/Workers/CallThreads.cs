@@ -69,9 +69,7 @@ internal sealed class CallThreads : ICallPlace, IDisposable
             if (waiting == 0 && Active == 0) lastEndedAt = time.GetTimestamp();
             foreach (var order in orders)
             {
-                var queue = queues.Find(candidate => candidate.Module == order.Module.Name).Calls;
-                if (queue is null) queues.Add((order.Module.Name, queue = new()));
-                queue.Enqueue((order, answer));
+                QueueOf(order.Module.Name).Enqueue((order, answer));
                 waiting++;
                 Wake();
             }
@@ -111,6 +109,14 @@ internal sealed class CallThreads : ICallPlace, IDisposable
 
         timer.Dispose();
         Drop(_ => true);
+    }
+
+    private Queue<(ModuleCall Order, Action<ModuleCall, CallAnswer> Answer)> QueueOf(string module)
+    {
+        foreach (var queue in queues)
+            if (queue.Module == module) return queue.Calls;
+        queues.Add((module, new()));
+        return queues[^1].Calls;
     }
 
     // On another thread, because what the module registered may block or throw. Never disposed: it has no timer, and the module may hold its token for
@@ -231,6 +237,8 @@ internal sealed class CallThreads : ICallPlace, IDisposable
         }
     }
 
+    private int LentBy(string module) => lenders.Count(call => call.Order.Module.Name == module);
+
     private PlacedCall? TakeNext()
     {
         if (Active >= limit || waiting == 0) return null;
@@ -238,7 +246,7 @@ internal sealed class CallThreads : ICallPlace, IDisposable
         {
             var (module, calls) = queues[next];
             next = (next + 1) % queues.Count;
-            if (calls.Count == 0 || (lenders.Count >= LentMost && lenders.Count(call => call.Order.Module.Name == module) >= LentMost)) continue;
+            if (calls.Count == 0 || (lenders.Count >= LentMost && LentBy(module) >= LentMost)) continue;
             waiting--;
             var (order, answer) = calls.Dequeue();
             return new PlacedCall(order, answer);

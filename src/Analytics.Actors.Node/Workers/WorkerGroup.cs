@@ -337,8 +337,9 @@ internal sealed class WorkerGroup : ICallPlace, IWorkerListener, IAsyncDisposabl
 
     private WorkerCall? Take(Slot slot, uint number)
     {
-        var index = slot.Calls.FindIndex(call => call.Number == number);
-        if (index < 0) return null;
+        var index = 0;
+        while (index < slot.Calls.Count && slot.Calls[index].Number != number) index++;
+        if (index == slot.Calls.Count) return null;
         var call = slot.Calls[index];
         slot.Calls.RemoveAt(index);
         // Its thread has gone on to the next one.

@@ -169,7 +169,7 @@ internal sealed class DemoLedger
             uploadsRead++;
             // An empty record holds nothing to compare.
             if (record.Value.IsEmpty) return;
-            var (upload, fault) = Upload.Read(record.Value.Span);
+            var (upload, fault) = Upload.Read(record.Value);
             if (upload is null)
             {
                 Fault(fault!, place);
@@ -495,7 +495,7 @@ internal sealed class DemoLedger
 
         var named = record.Expectation.Parts;
         Settle(upload, module, topic, named.Count == 1 ? [named[0].Station] : [.. named.Select(part => part.Station)], ref record.CompleteModules, record.AckMs,
-            readMs, member.WaitsFor.Count > 0, value);
+            readMs, member.WaitsFor.Length > 0, value);
         return true;
     }
 

@@ -3,7 +3,7 @@ namespace Analytics.Actors.Tool.Demo;
 /// <summary>How often there was each latency, in whole milliseconds, and what the report says of them.</summary>
 internal sealed class LatencyHistogram
 {
-    private readonly SortedDictionary<long, long> counts = [];
+    private readonly Dictionary<long, long> counts = [];
 
     public long Count { get; private set; }
     public long P50 => Quantile(0.50);
@@ -26,9 +26,9 @@ internal sealed class LatencyHistogram
     public long Quantile(double share)
     {
         var left = Math.Max(1, (long)Math.Ceiling(share * Count));
-        foreach (var (latencyMs, times) in counts)
+        foreach (var latencyMs in counts.Keys.Order())
         {
-            left -= times;
+            left -= counts[latencyMs];
             if (left <= 0) return latencyMs;
         }
 

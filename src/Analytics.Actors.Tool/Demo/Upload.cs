@@ -24,18 +24,21 @@ internal sealed record Upload
     public string? SingleStation { get; init; }
 
     /// <summary>Reads either format (<c>stations</c>, or <c>results</c> as older consumers have it); the fault where it is neither.</summary>
-    public static (Upload? Upload, string? Fault) Read(ReadOnlySpan<byte> value)
+    public static (Upload? Upload, string? Fault) Read(ReadOnlyMemory<byte> value)
     {
-        JsonElement json;
         try
         {
-            json = JsonElement.Parse(value);
+            using var document = JsonDocument.Parse(value);
+            return Read(document.RootElement);
         }
         catch (JsonException)
         {
             return (null, "an upload is not JSON");
         }
+    }
 
+    private static (Upload? Upload, string? Fault) Read(JsonElement json)
+    {
         if (json.ValueKind != JsonValueKind.Object) return (null, "an upload is not an object");
         var results = Member("stations", "results");
         var stations = StationsOf(results);
@@ -66,8 +69,13 @@ internal sealed record Upload
     private static IReadOnlyList<string>? StationsOf(JsonElement list)
     {
         if (list.ValueKind != JsonValueKind.Array) return null;
-        var stations = list.EnumerateArray()
-            .Select(entry => Text(entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty("station_id", out var id) ? id : entry)).ToList();
-        return stations.Contains(null) ? null : [.. stations.OfType<string>()];
+        var (stations, count) = (new string[list.GetArrayLength()], 0);
+        foreach (var entry in list.EnumerateArray())
+        {
+            if (Text(entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty("station_id", out var id) ? id : entry) is not { } station) return null;
+            stations[count++] = station;
+        }
+
+        return stations;
     }
 }

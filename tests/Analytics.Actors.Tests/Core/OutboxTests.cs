@@ -157,7 +157,12 @@ public class OutboxTests
         node.Logs(topic).Where(entry => entry.Origin is not null).Select(entry => Origin.TryParse(entry.Origin, out var origin) ? origin.Sequence : -1)
         .Distinct();
 
-    private static OutboxEntry Add(Outbox outbox, TopicPartition destination) => outbox.Add(destination, sequence => Entry(destination, sequence));
+    private static OutboxEntry Add(Outbox outbox, TopicPartition destination)
+    {
+        var entry = Entry(destination, outbox.NextSequence(destination));
+        outbox.Add(entry);
+        return entry;
+    }
 
     private static OutboxEntry Entry(TopicPartition destination, long sequence) => new(destination, sequence, null, [1, 2, 3], [], 0);
 

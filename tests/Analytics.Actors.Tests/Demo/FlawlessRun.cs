@@ -108,8 +108,8 @@ internal sealed class FlawlessRun
     private void Upload(string topic, string batchId, string[] stations, long nowMs)
     {
         var wave = Pipeline.Waves.Of(topic).Members;
-        var results = new string[wave.Count][];
-        for (var index = 0; index < wave.Count; index++)
+        var results = new string[wave.Length][];
+        for (var index = 0; index < wave.Length; index++)
         {
             var (member, module) = (wave[index], wave[index].Module);
             var called = member.IsConcerned ? stations : stations.Where(station => member.WaitsFor.Any(before => results[before].Contains(station)));

@@ -1,0 +1,70 @@
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Batches;
+
+/// <summary>
+/// When batches want to hear of time. Nearly all end long before that, so they are put in order only once the first of them may be due.
+/// </summary>
+internal sealed class BatchTimers
+{
+    private readonly SortedSet<(long DueMs, BatchKey Key)> ordered = new(BatchesByTime.Instance);
+    private readonly List<Batch> unordered = [];
+
+    // None of those is due before; the one that was may have gone.
+    private long unorderedFromMs;
+
+    /// <summary>Nothing is due before then, ms; null: nothing ever is.</summary>
+    public long? NextDueMs => Due.Earlier(ordered.Count > 0 ? ordered.Min.DueMs : null, unordered.Count > 0 ? unorderedFromMs : null);
+
+    /// <param name="dueMs">Null: never.</param>
+    public void Set(Batch batch, long? dueMs)
+    {
+        if (batch.ScheduledMs == dueMs) return;
+        if (batch.TimerIndex >= 0) RemoveUnordered(batch);
+        else if (batch.ScheduledMs is { } before) ordered.Remove((before, batch.Key));
+        batch.ScheduledMs = dueMs;
+        if (dueMs is not { } due) return;
+        unorderedFromMs = unordered.Count == 0 ? due : Math.Min(unorderedFromMs, due);
+        batch.TimerIndex = unordered.Count;
+        unordered.Add(batch);
+    }
+
+    /// <summary>The batch that has been due for longest; null: none is.</summary>
+    public BatchKey? FirstDue(long nowMs)
+    {
+        if (unorderedFromMs <= nowMs)
+        {
+            foreach (var batch in unordered)
+            {
+                batch.TimerIndex = -1;
+                ordered.Add((batch.ScheduledMs!.Value, batch.Key));
+            }
+
+            unordered.Clear();
+        }
+
+        return ordered.Count > 0 && ordered.Min is var first && first.DueMs <= nowMs ? first.Key : null;
+    }
+
+    private void RemoveUnordered(Batch batch)
+    {
+        var last = unordered[^1];
+        unordered[last.TimerIndex = batch.TimerIndex] = last;
+        unordered.RemoveAt(unordered.Count - 1);
+        batch.TimerIndex = -1;
+    }
+}
+
+/// <summary>By time, then by key, so that what is due together is done in one order always.</summary>
+internal sealed class BatchesByTime : IComparer<(long TimeMs, BatchKey Key)>
+{
+    public static readonly BatchesByTime Instance = new();
+
+    public int Compare((long TimeMs, BatchKey Key) left, (long TimeMs, BatchKey Key) right)
+    {
+        var byTime = left.TimeMs.CompareTo(right.TimeMs);
+        if (byTime != 0) return byTime;
+        var byModule = string.CompareOrdinal(left.Key.Module, right.Key.Module);
+        return byModule != 0 ? byModule : string.CompareOrdinal(left.Key.BatchId, right.Key.BatchId);
+    }
+}
