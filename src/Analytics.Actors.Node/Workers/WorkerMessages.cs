@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -42,12 +43,19 @@ internal static class WorkerMessages
         buffer.Advance(HeaderBytes);
         if (task.Definition is { } definition) buffer.Write(definition);
         if (task.TraceParent is { } trace) Encoding.ASCII.GetBytes(trace, buffer);
-        task.Input?.WriteTo(buffer);
+        if (task.Input is { } input) Write(input, buffer);
         // How long it is only shows when it is written.
         var header = MemoryMarshal.AsMemory(buffer.WrittenMemory).Span[begin..];
         header[0] = (byte)task.Order;
         BinaryPrimitives.WriteUInt32LittleEndian(header[1..], task.Number);
         BinaryPrimitives.WriteInt32LittleEndian(header[5..], buffer.WrittenCount - begin - HeaderBytes);
+    }
+
+    private static void Write(ModuleInput input, ArrayBufferWriter<byte> to)
+    {
+        using PooledBuffer json = new(), pickle = new();
+        input.WriteTo(json);
+        to.Write(Pickle.TryWrite(json.Written, pickle) ? pickle.Written : json.Written);
     }
 
     /// <summary>Reads until the stream ends; hands over what has come together, so that one look serves many answers.</summary>

@@ -15,6 +15,7 @@ import importlib
 import inspect
 import json
 import os
+import pickle
 import queue
 import signal
 import struct
@@ -82,9 +83,9 @@ class Channel:
             if not self._is_parent:
                 # A fork of the module's came back from the call as if it were the worker.
                 os._exit(0)
-            view = memoryview(message)
-            while view:
-                view = view[os.write(self._outgoing, view):]
+            written = os.write(self._outgoing, message)
+            while written < len(message):
+                written += os.write(self._outgoing, memoryview(message)[written:])
 
     # A fork still has the worker's own handling of SIGTERM, which would swallow one that it is sent at once: it waits until that is gone.
     def _hold(self) -> None:
@@ -256,9 +257,13 @@ def find(place: str, name: str) -> Any:
     return found
 
 
+def read_input(payload: bytes) -> Any:
+    """The node pickles an input, as plain values alone, since that is read much faster; what it has no sure way for stays JSON."""
+    return pickle.loads(payload) if payload[:1] == pickle.PROTO else json.loads(payload)
+
+
 def bind(function: Callable[..., Any], settings: Optional[Dict[str, Any]], tables: Dict[str, Any]) -> Tuple[Call, bool]:
     """What a call does with its bytes, and whether that must be awaited."""
-    loads = json.loads
     takes_settings = False
     try:
         signature = inspect.signature(function)
@@ -280,14 +285,14 @@ def bind(function: Callable[..., Any], settings: Optional[Dict[str, Any]], table
     if not takes_settings:
 
         def call(payload: bytes) -> Any:
-            module_input = loads(payload)
+            module_input = read_input(payload)
             return function(module_input["stationId"], module_input)
 
         return call, is_async
     built = build(declared(function), settings or {}, tables)
 
     def call_with_settings(payload: bytes) -> Any:
-        module_input = loads(payload)
+        module_input = read_input(payload)
         return function(module_input["stationId"], module_input, settings=built)
 
     return call_with_settings, is_async

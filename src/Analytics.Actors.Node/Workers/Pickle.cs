@@ -1,0 +1,135 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text.Json;
+using Analytics.Actors.Core.Records;
+
+namespace Analytics.Actors.Node.Workers;
+
+/// <summary>
+/// Turns JSON into the pickle of what Python's <c>json.loads</c> would make of it. Inputs are mostly numbers, and Python takes ten times as long to read one
+/// from its digits as from its bytes.
+/// </summary>
+/// <remarks>Must keep true: it writes plain values alone, and none of the codes by which a pickle names or calls something.</remarks>
+internal static class Pickle
+{
+    // The most that anything but a text or a long integer takes.
+    private const int ValueBytesMax = 9;
+
+    // So many digits are exact in a double, and so are these powers: their quotient is rounded once, and rightly.
+    private const int ExactDigits = 15;
+
+    private static ReadOnlySpan<double> Powers => [1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14];
+
+    private static readonly SearchValues<byte> OfNumbers = SearchValues.Create("+-.0123456789Ee"u8);
+
+    // Of protocol 4, by their names in Python's pickletools.
+    private const byte Proto = 0x80, Stop = (byte)'.', Mark = (byte)'(', EmptyDict = (byte)'}', SetItems = (byte)'u', EmptyList = (byte)']',
+        Appends = (byte)'e', None = (byte)'N', NewTrue = 0x88, NewFalse = 0x89, BinInt = (byte)'J', Long = (byte)'L', BinFloat = (byte)'G',
+        BinUnicode = (byte)'X';
+
+    /// <param name="json">One well-formed value.</param>
+    /// <returns>False where it has something that only Python is to judge, such as half a surrogate pair: what was written is of no use.</returns>
+    public static bool TryWrite(ReadOnlySpan<byte> json, PooledBuffer to)
+    {
+        to.Add([Proto, 4]);
+        for (var at = 0; at < json.Length;)
+        {
+            var rest = json[at..];
+            var length = rest[0] switch
+            {
+                (byte)',' or (byte)':' or <= (byte)' ' => 1,
+                (byte)'-' or (>= (byte)'0' and <= (byte)'9') => Number(rest, to),
+                (byte)'"' => Text(rest, to),
+                (byte)'{' => Word(rest, "{"u8, [EmptyDict, Mark], to),
+                (byte)'}' => Word(rest, "}"u8, [SetItems], to),
+                (byte)'[' => Word(rest, "["u8, [EmptyList, Mark], to),
+                (byte)']' => Word(rest, "]"u8, [Appends], to),
+                (byte)'t' => Word(rest, "true"u8, [NewTrue], to),
+                (byte)'f' => Word(rest, "false"u8, [NewFalse], to),
+                _ => Word(rest, "null"u8, [None], to),
+            };
+            if (length == PlainJson.Failed) return false;
+            at += length;
+        }
+
+        to.Add([Stop]);
+        return true;
+    }
+
+    // Each of these takes what the JSON begins with, and returns its length.
+
+    private static int Word(ReadOnlySpan<byte> json, ReadOnlySpan<byte> word, ReadOnlySpan<byte> codes, PooledBuffer to)
+    {
+        to.Add(codes);
+        return json.StartsWith(word) ? word.Length : PlainJson.Failed;
+    }
+
+    private static int Text(ReadOnlySpan<byte> json, PooledBuffer to)
+    {
+        const int HeadBytes = 5;
+        var end = PlainJson.Text(json, 0);
+        if (end == PlainJson.Failed) return end;
+        var text = json[1..(end - 1)];
+        var room = to.GetSpan(HeadBytes + text.Length);
+        var length = text.Length;
+        if (!text.Contains((byte)'\\')) text.CopyTo(room[HeadBytes..]);
+        else if (System.Text.Unicode.Utf8.IsValid(text)) length = Unescape(json[..end], room[HeadBytes..]);
+        else return PlainJson.Failed;
+        room[0] = BinUnicode;
+        BinaryPrimitives.WriteInt32LittleEndian(room[1..], length);
+        to.Advance(HeadBytes + length);
+        return end;
+    }
+
+    private static int Unescape(ReadOnlySpan<byte> quoted, Span<byte> to)
+    {
+        var reader = new Utf8JsonReader(quoted);
+        reader.Read();
+        return reader.CopyString(to);
+    }
+
+    private static int Number(ReadOnlySpan<byte> json, PooledBuffer to)
+    {
+        var first = json[0] == '-' ? 1 : 0;
+        var (end, point, digits) = (first, -1, 0L);
+        for (; end < json.Length; end++)
+        {
+            if ((uint)(json[end] - '0') <= 9) digits = unchecked(digits * 10 + (json[end] - '0'));
+            else if (json[end] == '.') point = end;
+            else break;
+        }
+
+        if (end == first) return PlainJson.Failed;
+        if (end - first > ExactDigits || (PlainJson.At(json, end) | 0x20) == 'e' || (point < 0 && digits > int.MaxValue)) return LongNumber(json, to);
+        if (point >= 0)
+        {
+            var size = digits / Powers[end - point - 1];
+            Float(first == 0 ? size : -size, to);
+            return end;
+        }
+
+        var room = to.GetSpan(ValueBytesMax);
+        room[0] = BinInt;
+        BinaryPrimitives.WriteInt32LittleEndian(room[1..], (int)(first == 0 ? digits : -digits));
+        to.Advance(1 + sizeof(int));
+        return end;
+    }
+
+    private static int LongNumber(ReadOnlySpan<byte> json, PooledBuffer to)
+    {
+        var number = json.IndexOfAnyExcept(OfNumbers) is >= 0 and var end ? json[..end] : json;
+        if (!number.ContainsAny(".eE"u8)) to.Add([Long]).Add(number).Add("L\n"u8);
+        else if (double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)) Float(value, to);
+        else return PlainJson.Failed;
+        return number.Length;
+    }
+
+    private static void Float(double value, PooledBuffer to)
+    {
+        var room = to.GetSpan(ValueBytesMax);
+        room[0] = BinFloat;
+        BinaryPrimitives.WriteDoubleBigEndian(room[1..], value);
+        to.Advance(ValueBytesMax);
+    }
+}
