@@ -414,8 +414,10 @@ def _prices(price: Dict[str, Any], kinds: Dict[str, str], start: datetime) -> Op
         last = last if fee is None else fee
         known.append(last)
     first = start.hour * 60 + start.minute
-    by_minute = [known[minute % 1440 * count // 1440] for minute in range(first, first + 1440)]
-    return [sum(by_minute[at:at + 60]) / 60 for at in range(0, 1440, 60)]
+    by_minute: List[float] = []
+    for fee in known + known:
+        by_minute += [fee] * (1440 // count)
+    return [sum(by_minute[at:at + 60]) / 60 for at in range(first, first + 1440, 60)]
 
 
 def _storage(devices: Any, settings: Settings, own: Optional[Battery], mean_load: float) -> Optional[Storage]:
@@ -467,6 +469,9 @@ def _positive(value: Any) -> Optional[float]:
 
 
 def _load(value: Any) -> Optional[float]:
+    # Nearly all of a week's values.
+    if type(value) in (float, int) and 0 < value <= NUMBER_MAX:
+        return float(value)
     number = _number(value)
     return None if number is None else max(0.0, number)
 

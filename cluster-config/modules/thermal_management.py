@@ -61,7 +61,7 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     capacity = settings.moduleKw * sum(map(len, hosts.values()))
     times, forecast = module_input.get("forecastTime") or [], module_input.get("loadForecast") or []
     # Some stations send no totals.
-    by_gun = [sum(kw or 0.0 for kw in row) for row in module_input.get("outputPowerPerGunAvg") or []]
+    by_gun = (sum(kw or 0.0 for kw in row) for row in module_input.get("outputPowerPerGunAvg") or [])
     past = [kw or 0.0 for kw in module_input.get("outputPowerPerStationAvg") or by_gun]
     if capacity == 0:
         raise ValueError("no host has told of its power modules")
@@ -95,4 +95,5 @@ def _help(loads: List[float], capacity: float, weight: float, settings: Settings
     # The speed at which a load's heat leaves, with the host as warm as it may be without help.
     warm = settings.boostUntilC - settings.airC
     needs = [min(1.0, (settings.fullLoadRiseC * kw / capacity / warm - settings.stillAir) / (1 - settings.stillAir)) for kw in loads]
-    return [weight * sum([(need - level) / (1 - level) for need in needs if need > level]) for level in LEVELS]
+    most = max(needs)
+    return [weight * sum([(need - level) / (1 - level) for need in needs if need > level]) if level < most else 0.0 for level in LEVELS]
