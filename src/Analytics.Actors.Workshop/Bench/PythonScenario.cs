@@ -17,7 +17,7 @@ internal sealed class PythonScenario : IBenchScenario
 {
     private const int DefaultRecords = 100_000, DefaultStations = 1_000, Single = 5_000;
     private const string Topic = "BENCH-INPUT", Code = "def echo(station_id, module_input):\n    return {\"seen\": 1}\n";
-    private const double GoalPerSecond = 10_000, GoalMs = 1;
+    private const double GoalPerSecond = 40_000, GoalMs = 1;
 
     public string Name => "python";
 
