@@ -117,7 +117,8 @@ internal sealed class SourceConsumers(
         }
 
         CrashPoint.Reached(CrashPoint.SourceRead);
-        var (to, isToMove) = (run.To, reading.HasBacklog ? run.Behind < BacklogUntil : run.HasBacklog);
+        if (reading.HasBacklog && run.Behind < BacklogUntil) reading.BacklogEnd ??= run.To + run.Behind;
+        var (to, isToMove) = (run.To, reading.HasBacklog ? run.To >= reading.BacklogEnd : run.HasBacklog);
         take(new RunArrived(run, reading.Order.Stream));
         if (reading.Order.Stream == ReadingPlace.Front && isToMove) Move(reading, to);
     }
@@ -182,6 +183,11 @@ internal sealed class SourceConsumers(
         public DataConsumer Consumer => consumer;
         public bool HasBacklog => hasBacklog;
         public bool IsPaused { get; set; }
+
+        /// <summary>
+        /// The log's end when the backlog was nearly read. The rest is read here too: the other consumer may be in a fetch that waits for half a second.
+        /// </summary>
+        public long? BacklogEnd { get; set; }
 
         /// <summary>It is read otherwise by now: what still comes is nobody's.</summary>
         public bool IsOver { get; set; }
