@@ -197,7 +197,7 @@ internal sealed record KafkaClientOptions
     }
 
     // What a checkpoint lets go arrives together already; each partition gets a request of its own, which is to take all of it.
-    private const string GatherMs = "1";
+    private const string GatherMs = "5";
 
     private bool IsLingerGiven => Producer.ContainsKey("linger.ms") || Producer.ContainsKey("queue.buffering.max.ms");
 
