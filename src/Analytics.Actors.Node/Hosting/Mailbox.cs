@@ -11,11 +11,9 @@ internal sealed class Mailbox<T>(long bytesMax)
     public const long DataBytesPerTake = 256 * 1024;
 
     private readonly Lock gate = new();
-
-    // Who spins before it rests takes the processor from those that it waits for.
-    private readonly ManualResetEventSlim hasItems = new(false, spinCount: 0);
-    private readonly ManualResetEventSlim hasOrders = new(false, spinCount: 0);
-    private readonly ManualResetEventSlim hasRoom = new(true, spinCount: 0);
+    private readonly ManualResetEventSlim hasItems = new(false);
+    private readonly ManualResetEventSlim hasOrders = new(false);
+    private readonly ManualResetEventSlim hasRoom = new(true);
 
     // By lane, and the lanes that hold something in turn.
     private readonly Dictionary<int, Queue<(T Item, long Bytes)>> data = [];
