@@ -196,8 +196,8 @@ internal sealed record KafkaClientOptions
         return config;
     }
 
-    // What a checkpoint lets go arrives together already; each partition gets a request of its own, which is to take all of it.
-    private const string GatherMs = "5";
+    // Each partition gets a request of its own, which is to take all that a checkpoint lets go there. That is handed over in one piece.
+    private const string GatherMs = "1";
 
     private bool IsLingerGiven => Producer.ContainsKey("linger.ms") || Producer.ContainsKey("queue.buffering.max.ms");
 

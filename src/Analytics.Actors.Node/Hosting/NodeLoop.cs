@@ -35,6 +35,7 @@ internal sealed class NodeLoop : IShardOwner
 
     // They go to their modules together: a thread that is woken for each of them takes the processor from this one.
     private readonly List<ModuleCall> beginning = [];
+    private readonly List<SendOutputs> leaving = [];
     private readonly List<ShardEvent> events = [];
     private readonly Dictionary<ShardId, TaskCompletionSource> releases = [];
     private readonly ShardMoves moves;
@@ -288,14 +289,15 @@ internal sealed class NodeLoop : IShardOwner
 
         foreach (var effect in effects) CarryOut(effect);
         effects.Clear();
-        BeginCalls();
+        HandOut();
     }
 
-    private void BeginCalls()
+    private void HandOut()
     {
-        if (beginning.Count == 0) return;
-        pool!.Begin(beginning);
+        if (beginning.Count > 0) pool!.Begin(beginning);
         beginning.Clear();
+        if (leaving.Count > 0) lanes.Send(leaving);
+        leaving.Clear();
     }
 
     private void CarryOut(NodeEffect effect)
@@ -306,7 +308,7 @@ internal sealed class NodeLoop : IShardOwner
                 observer.CallBegins(begin.Call);
                 beginning.Add(begin.Call);
                 break;
-            case SendOutputs send: lanes.Send(send); break;
+            case SendOutputs send: leaving.Add(send); break;
             case ReleaseOutputs freed: lanes.Release(freed); break;
             case Commit commit: _ = CommitAsync(commit.Checkpoints); break;
             case TakeOver takeOver:
@@ -326,7 +328,7 @@ internal sealed class NodeLoop : IShardOwner
             case StopSource stop: sources!.Stop(stop); break;
             case AbandonShard abandon:
                 running.TryRemove(abandon.Shard, out _);
-                BeginCalls();
+                HandOut();
                 pool!.Cancel(abandon.Shard, abandon.Epoch);
                 lanes.Abandon(abandon.Shard, abandon.Epoch);
                 break;

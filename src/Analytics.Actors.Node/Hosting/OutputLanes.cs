@@ -63,7 +63,11 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
         stallCheck = time.CreateTimer(_ => CheckStall(), null, StallCheck, StallCheck);
     }
 
-    public void Send(SendOutputs order) => Do((sends, nowMs) => sender.Enqueue(order.Shard, order.Epoch, order.Entries, nowMs, sends));
+    /// <param name="orders">Of all shards that a checkpoint was of: what they have for one partition travels in one request.</param>
+    public void Send(params IReadOnlyList<SendOutputs> orders) => Do((sends, nowMs) =>
+    {
+        foreach (var order in orders) sender.Enqueue(order.Shard, order.Epoch, order.Entries, nowMs, sends);
+    });
 
     /// <summary>What waited for the checkpoint in which a refused entry is a dead letter may leave.</summary>
     public void Release(ReleaseOutputs order) => Do((sends, nowMs) => sender.Released(order.Shard, order.Epoch, order.Destination, nowMs, sends));
@@ -107,7 +111,8 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
 
     private long NowMs => time.GetTimestamp() / (time.TimestampFrequency / 1_000);
 
-    // Sends leave in the order in which they were decided: else one could overtake the one before it.
+    // Sends to a partition leave in the order in which they were decided: else one could overtake the one before it. They leave one partition after
+    // the other, so that the client need hardly wait for a request to be full.
     private void Do(Action<List<OutputSend>, long> decide)
     {
         lock (gate)
@@ -115,7 +120,8 @@ internal sealed class OutputLanes(OutputProducers producers, NodeObserver observ
             if (isDisposed) return;
             List<OutputSend> sends = [];
             decide(sends, NowMs);
-            foreach (var send in sends) Carry(send);
+            foreach (var toPartition in sends.GroupBy(send => send.Lane.Destination))
+                foreach (var send in toPartition) Carry(send);
         }
     }
 
