@@ -1,3 +1,6 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
+using System.Text;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Outputs;
@@ -16,27 +19,54 @@ internal readonly record struct RecentAnswer(
 internal readonly record struct AnsweredCall(long BeganMs, long TookMs, IReadOnlyList<string> Without);
 
 /// <summary>The last answers of one shard's stations, for people to look at. In memory only: a new owner begins with none.</summary>
+/// <remarks>
+/// The id of a batch is copied into its place in the queue. Kept as it is, each would outlive a collection or two, which stop all threads for as long as
+/// they have objects to move.
+/// </remarks>
 internal sealed class RecentAnswers
 {
     private const int Kept = 4_096;
 
-    private readonly Queue<RecentAnswer> answers = new();
+    private readonly Queue<Held> answers = new();
 
     public void Add(in RecentAnswer answer)
     {
         if (answers.Count == Kept) answers.Dequeue();
-        answers.Enqueue(answer);
+        answers.Enqueue(new Held(answer));
     }
 
     /// <summary>The last one of each station and module that came from a call, the newest first.</summary>
     /// <param name="module">Only this one's; null: all.</param>
-    public IEnumerable<RecentAnswer> Last(string? module) => answers.Where(answer => answer.Attempt > 0 && (module is null || answer.Module == module))
-        .Reverse().DistinctBy(answer => (answer.Station, answer.Module));
+    public IEnumerable<RecentAnswer> Last(string? module) =>
+        answers.Where(held => held.Answer.Attempt > 0 && (module is null || held.Answer.Module == module))
+            .Reverse().DistinctBy(held => (held.Answer.Station, held.Answer.Module)).Select(held => held.Whole);
 
     /// <summary>The newest of one station, and the last of each of its modules, the newest first.</summary>
     public IReadOnlyList<RecentAnswer> Of(string station, int most)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        return answers.Where(answer => answer.Station == station).Reverse().Where((answer, index) => seen.Add(answer.Module) || index < most).ToList();
+        return answers.Where(held => held.Answer.Station == station).Reverse().Where((held, index) => seen.Add(held.Answer.Module) || index < most)
+            .Select(held => held.Whole).ToList();
+    }
+
+    private readonly struct Held
+    {
+        private readonly IdBytes batchId;
+        private readonly int length;
+
+        // An id that does not fit stays as it is.
+        public Held(in RecentAnswer answer) =>
+            Answer = Ascii.FromUtf16(answer.BatchId, batchId, out length) == OperationStatus.Done ? answer with { BatchId = "" } : answer;
+
+        /// <summary>Mostly without its batch.</summary>
+        public RecentAnswer Answer { get; }
+
+        public RecentAnswer Whole => Answer.BatchId.Length > 0 ? Answer : Answer with { BatchId = Encoding.ASCII.GetString(batchId[..length]) };
+    }
+
+    [InlineArray(52)]
+    private struct IdBytes
+    {
+        private byte first;
     }
 }

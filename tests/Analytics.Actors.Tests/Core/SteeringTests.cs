@@ -199,4 +199,13 @@ public class SteeringTests
         recent[0].Reason.ShouldBe("the station is paused");
         recent[1].Attempt.ShouldBe(1);
     }
+
+    [Fact]
+    public void A_kept_answer_names_its_batch_whatever_the_id_is_like()
+    {
+        string[] ids = [.. Enumerable.Range(0, 100).Select(length => new string('x', length)), "ZÄHLER:0:1", "a:0:站"];
+        var recent = new Analytics.Actors.Core.Outputs.RecentAnswers();
+        foreach (var id in ids) recent.Add(new(0, "S1", "m", id, Analytics.Actors.Core.Protocol.Outcome.Result, "", 1));
+        recent.Of("S1", ids.Length).Select(answer => answer.BatchId).Reverse().ShouldBe(ids);
+    }
 }
