@@ -16,6 +16,9 @@ internal sealed record Scenario
     public required int CallsMax { get; init; }
     public required long OutboxBytesMax { get; init; }
 
+    /// <summary>So few that the care of an owner after a crash often ends within a run.</summary>
+    public int CarefulCheckpoints => 1 + (Records / 4);
+
     /// <summary>Stations that a shard keeps in memory: often so few that they are passivated and loaded all the time.</summary>
     public required int StationsMax { get; init; }
     public required long PassivateAfterMs { get; init; }

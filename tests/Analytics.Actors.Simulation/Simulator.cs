@@ -30,6 +30,7 @@ internal static class Simulator
             DetailedEvents = true,
             EnvelopeBytesMax = scenario.EnvelopeBytesMax,
             CallsMax = scenario.CallsMax,
+            CarefulCheckpoints = scenario.CarefulCheckpoints,
             OutboxBytesMax = scenario.OutboxBytesMax,
             StationsMax = scenario.StationsMax,
             PassivateAfterMs = scenario.PassivateAfterMs,

@@ -50,7 +50,7 @@ internal sealed class Shard
         sweptMs = nowMs;
         Outputs = new ShardOutputs(Id, Epoch, settings);
         repeats = new Repeats(settings, Outputs, Marks);
-        var calls = new CallRegister(Outputs, isCareful: !recovered.ReleasedInOrder);
+        var calls = new CallRegister(Outputs, recovered.ReleasedInOrder ? 0 : settings.CarefulCheckpoints);
         around = new StationSurroundings(settings.Pipeline, Outputs, calls, settings.TimestampAheadMaxMs)
         {
             SinceMs = nowMs,

@@ -7,11 +7,12 @@ namespace Analytics.Actors.Core.Stations;
 /// <summary>
 /// The module calls of one shard's stations: owed from trigger to answer, begun and not finished, and past their time while their code still runs.
 /// </summary>
-/// <param name="isCareful">
-/// The owner before may have ended in the middle of calls. Then one begins only when the checkpoint with its attempt has committed: else a module
-/// that takes the process down would do so for ever, uncounted. Otherwise a call that had begun was interrupted, which is no attempt.
+/// <param name="carefulCheckpoints">
+/// Above 0: the owner before may have ended in the middle of calls. Then one begins only when the checkpoint with its attempt has committed: else a module
+/// that takes the process down would do so for ever, uncounted. That holds for what is triggered until so many checkpoints have committed: by then
+/// the shard is beyond where it ended, or the next owner begins nearer to it. With 0 a call that had begun was interrupted, which is no attempt.
 /// </param>
-internal sealed class CallRegister(ShardOutputs outputs, bool isCareful)
+internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints = 0)
 {
     private readonly Dictionary<long, (Station Station, Trigger Trigger)> owed = [];
     private readonly HashSet<CallId> running = [];
@@ -23,7 +24,12 @@ internal sealed class CallRegister(ShardOutputs outputs, bool isCareful)
     private readonly List<ModuleCall> withheld = [];
     private int committing;
 
-    public bool IsCareful => isCareful;
+    // Calls of triggers from this one on are not withheld.
+    private long firstTrusted = carefulCheckpoints > 0 ? long.MaxValue : 0;
+    private long committed;
+
+    /// <summary>The owner before may have ended in the middle of calls.</summary>
+    public bool IsCareful => carefulCheckpoints > 0;
 
     /// <summary>The number of the next trigger.</summary>
     public long NextTriggerId { get; set; } = 1;
@@ -64,7 +70,7 @@ internal sealed class CallRegister(ShardOutputs outputs, bool isCareful)
         var id = IdOf(trigger);
         running.Add(id);
         var call = new ModuleCall(id, module, trigger.Captured!.ToModuleInput(station.Id)) { TraceParents = trigger.Traces.All };
-        if (isCareful) withheld.Add(call);
+        if (trigger.Id < firstTrusted) withheld.Add(call);
         else outputs.Calls.Add(call);
     }
 
@@ -133,6 +139,7 @@ internal sealed class CallRegister(ShardOutputs outputs, bool isCareful)
 
         withheld.RemoveRange(0, committing);
         committing = 0;
+        if (++committed == carefulCheckpoints) firstTrusted = NextTriggerId;
     }
 
     private CallId IdOf(Trigger trigger) => new(outputs.Shard, outputs.Epoch, trigger.Id, trigger.Attempts);

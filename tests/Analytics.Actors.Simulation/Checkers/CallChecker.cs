@@ -6,15 +6,15 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Calls of one station and module never overlap in a process; after an owner that did not release its shard a call begins
-/// only when the checkpoint with its attempt has committed; and no owner commits after its last checkpoint.
+/// Calls of one station and module never overlap in a process; after an owner that did not release its shard a call that is triggered within the first
+/// checkpoints begins only when the checkpoint with its attempt has committed; and no owner commits after its last checkpoint.
 /// </summary>
 internal sealed class CallChecker(Cluster cluster)
 {
     private readonly Dictionary<(string Process, ShardId Shard, Epoch Epoch, string Station, string Module), CallId> running = [];
     private readonly Dictionary<(ShardId Shard, string Station), byte[]> rows = [];
     private readonly Dictionary<ShardId, bool> released = [];
-    private readonly HashSet<(ShardId Shard, Epoch Epoch)> careful = [];
+    private readonly Dictionary<(ShardId Shard, Epoch Epoch), (int Checkpoints, long BelowTrigger)> careful = [];
     private int generation;
 
     public void Look(StoreEntry entry, Action<Finding> report)
@@ -52,7 +52,8 @@ internal sealed class CallChecker(Cluster cluster)
         if (!running.TryAdd(key, call.Id))
             report(new Finding($"{process.Name}: call {call.Id} of {call.Module.Name} for {station} begins while {running[key]} runs", station));
         // Whatever a zombie's rows have become since: nothing that it does commits.
-        if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard) || !careful.Contains((call.Id.Shard, call.Id.Epoch))) return;
+        if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
+        if (call.Id.Trigger >= careful.GetValueOrDefault((call.Id.Shard, call.Id.Epoch)).BelowTrigger) return;
         var state = rows.TryGetValue((call.Id.Shard, station), out var row) ? StationState.Parser.ParseFrom(row) : null;
         if (state?.Triggers.Any(trigger => trigger.Id == call.Id.Trigger && trigger.Attempts >= call.Id.Attempt) == true) return;
         report(new Finding(
@@ -67,7 +68,7 @@ internal sealed class CallChecker(Cluster cluster)
     {
         if (entry is not Committed committed)
         {
-            if (released.TryGetValue(entry.Shard, out var inOrder) && !inOrder) careful.Add((entry.Shard, entry.Epoch));
+            if (released.TryGetValue(entry.Shard, out var inOrder) && !inOrder) careful[(entry.Shard, entry.Epoch)] = (0, long.MaxValue);
             released[entry.Shard] = false;
             return;
         }
@@ -76,6 +77,13 @@ internal sealed class CallChecker(Cluster cluster)
             report(new Finding($"shard {entry.Shard}: {entry.Process} committed checkpoint {committed.Checkpoint.Number} after its last one",
                 $"shard {entry.Shard}"));
         released[entry.Shard] = committed.Checkpoint.Release;
+        if (careful.TryGetValue((entry.Shard, entry.Epoch), out var care))
+        {
+            if (++care.Checkpoints == cluster.Settings.CarefulCheckpoints)
+                care.BelowTrigger = ShardState.Parser.ParseFrom(committed.Checkpoint.ShardState).NextTrigger;
+            careful[(entry.Shard, entry.Epoch)] = care;
+        }
+
         foreach (var row in committed.Checkpoint.Entities.Where(row => row.Kind == EntityKind.Station))
         {
             if (row.State is null) rows.Remove((entry.Shard, row.Key));

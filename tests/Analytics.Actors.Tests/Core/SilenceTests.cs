@@ -22,7 +22,7 @@ public class SilenceTests
             Modules = pipeline.Modules.Take(0).ToDictionary() };
         var settings = new ShardSettings { Pipeline = pipeline, Group = "g", ShardCount = 1, StoreId = "be4c4be4c4be" };
         var outputs = new ShardOutputs(new ShardId(0), new Epoch(1), settings);
-        var station = new Station("S1", new StationSurroundings(pipeline, outputs, new CallRegister(outputs, false), long.MaxValue));
+        var station = new Station("S1", new StationSurroundings(pipeline, outputs, new CallRegister(outputs), long.MaxValue));
         station.NextDueMs.ShouldBeNull();
 
         Apply(first, 0);

@@ -129,6 +129,6 @@ public class StationTableTests
         var pipeline = PipelineFiles.DefaultConfiguration();
         var settings = new ShardSettings { Pipeline = pipeline, Group = "g", ShardCount = 1, StoreId = "be4c4be4c4be" };
         var outputs = new ShardOutputs(new ShardId(0), new Epoch(1), settings);
-        return new StationSurroundings(pipeline, outputs, new CallRegister(outputs, false), long.MaxValue);
+        return new StationSurroundings(pipeline, outputs, new CallRegister(outputs), long.MaxValue);
     }
 }

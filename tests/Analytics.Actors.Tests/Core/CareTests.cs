@@ -1,0 +1,64 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Protocol;
+using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
+
+namespace Analytics.Actors.Tests.CoreRules;
+
+/// <summary>After a crash calls are written down before they begin, for as long as one of them may have been its cause.</summary>
+public class CareTests
+{
+    private const int Careful = 6;
+
+    private readonly CoreNode node = new(
+        OneModule("\"batch\": \"none\", \"callTimeout\": \"1h\""), new CoreNodeOptions { Adjust = settings => settings with { CarefulCheckpoints = Careful } });
+
+    // Of each call: whether a checkpoint held its attempt when it began.
+    private readonly List<(string Station, bool WasWritten)> begun = [];
+
+    public CareTests()
+    {
+        node.Module("m", call =>
+        {
+            var row = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities)
+                .LastOrDefault(entity => entity.Kind == EntityKind.Station && entity.Key == call.Station);
+            begun.Add((call.Station, row?.State is { } state && StationState.Parser.ParseFrom(state).Triggers.Any(trigger => trigger.Attempts > 0)));
+            return call.Station == "slow" ? null : CoreNode.Result("{}");
+        });
+        node.Produce(Meters, Values(0, "before"));
+        node.Restart();
+        begun.Clear();
+    }
+
+    [Fact]
+    public void The_care_ends_after_so_many_checkpoints_and_begins_anew_with_the_next_crash()
+    {
+        ProduceOthers();
+        (begun[0].WasWritten, begun[^1].WasWritten).ShouldBe((true, false));
+        node.Restart();
+        node.Produce(Meters, Values(1, "after"));
+        begun[^1].ShouldBe(("after", true));
+    }
+
+    [Fact]
+    public void A_call_that_was_triggered_meanwhile_is_written_down_however_late_it_begins()
+    {
+        node.Produce(Meters, Values(1, "slow"));
+        node.Produce(Meters, Values(2, "slow"));
+        ProduceOthers();
+        begun[^1].WasWritten.ShouldBeFalse();
+        var checkpoints = node.Checkpoints.Count;
+        var whenBegun = 0;
+        node.Module("m", _ =>
+        {
+            whenBegun = node.Checkpoints.Count;
+            return null;
+        });
+        node.Answer("m", "slow", CoreNode.Result("{}"));
+        whenBegun.ShouldBeGreaterThan(checkpoints);
+    }
+
+    private void ProduceOthers()
+    {
+        for (var number = 0; number < Careful; number++) node.Produce(Meters, Values(1, $"S{number}"));
+    }
+}
