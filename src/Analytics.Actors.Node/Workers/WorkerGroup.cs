@@ -35,7 +35,7 @@ internal sealed class WorkerGroup : ICallPlace, IWorkerListener, IAsyncDisposabl
     public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
     private const double AheadMs = 2;
-    private const int AheadMost = 64;
+    private const int AheadMost = 256;
 
     // A death by accident costs nothing; so many in a row, without an answer between them, are none.
     private const int DeathsMost = 5;
