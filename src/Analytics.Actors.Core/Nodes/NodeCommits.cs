@@ -7,12 +7,23 @@ namespace Analytics.Actors.Core.Nodes;
 /// <param name="drawPauseMs">How long to wait for another attempt.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slot> slots, Func<int> drawPauseMs)
 {
-    // A commit of so many stations and windows is not followed by the next at once, though results wait to leave: whoever is that busy would write the
-    // same ones again and again, and do little else. The more results leave with them, the sooner it is worth it.
-    private const int LargeCommitRows = 1_000;
+    // A commit of so many bytes of stations and windows is not followed by the next at once, though results wait to leave: whoever is that busy would
+    // write the same ones again and again, and do little else. The more results leave with them, the sooner it is worth it.
+    private const int LargeCommitBytes = 256 * 1024;
 
-    // So many times as long as a commit took results gather for the next one.
-    private const int PausePerCommit = 3;
+    // What a row or an output costs beside its bytes.
+    private const int RowBytes = 200;
+
+    // The rest after such a commit is so many times as long as it took; where that would hold results up for longer than this, it is the ordinary multiple.
+    private const int RestPerLargeCommit = 8;
+    private const long RestMs = 100;
+
+    // Results gather for the next commit so many times as long as the last one took, and a millisecond more for so many partitions that it let outputs
+    // go to: each of these is a request to a broker.
+    private const int PausePerCommit = 2, PartitionsPerMs = 4;
+
+    // A commit with more outputs takes long enough for the longest pause.
+    private const int OutputsLookedAt = 200;
 
     private IReadOnlyList<ShardCheckpoint>? underWay;
 
@@ -85,7 +96,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
         if (refusal is not null) effects.Add(new Warn("the store takes checkpoints again"));
         refusal = null;
         var tookMs = nowMs - lastMs;
-        var gatherMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, PausePerCommit * tookMs));
+        var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
+        var gatherMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
         restMs = Math.Max(gatherMs, Math.Min(RestAfter(checkpoints, tookMs), settings.CheckpointIntervalMs));
         lastMs = nowMs;
         List<(Slot Slot, long Number, CheckpointOutcome Outcome)> running = [];
@@ -123,15 +135,22 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
 
     private long DueMsOf(Slot slot) => lastMs + (slot.IsUrgent ? restMs : settings.CheckpointIntervalMs);
 
+    private static int PartitionsOf(IReadOnlyList<ShardCheckpoint> checkpoints) =>
+        checkpoints.SelectMany(checkpoint => checkpoint.OutboxAdded).Take(OutputsLookedAt).Select(entry => entry.Destination)
+            .Where(destination => !MessageLane.Is(destination)).Distinct().Count();
+
     private static long RestAfter(IReadOnlyList<ShardCheckpoint> checkpoints, long tookMs)
     {
         long again = 0, left = 0;
         foreach (var checkpoint in checkpoints)
         {
-            left += checkpoint.OutboxAdded.Count;
-            foreach (var entity in checkpoint.Entities) again += entity.Kind is EntityKind.Window or EntityKind.Station ? 1 : 0;
+            foreach (var entry in checkpoint.OutboxAdded) left += RowBytes + entry.Value.Length;
+            foreach (var entity in checkpoint.Entities)
+                if (entity.Kind is EntityKind.Window or EntityKind.Station) again += RowBytes + (entity.State?.Length ?? 0);
         }
 
-        return again < LargeCommitRows ? 0 : 2 * tookMs * again / (again + left);
+        if (again < LargeCommitBytes) return 0;
+        var againMs = (double)tookMs * again / (again + left);
+        return (long)Math.Max(PausePerCommit * againMs, Math.Min(RestPerLargeCommit * againMs, RestMs));
     }
 }

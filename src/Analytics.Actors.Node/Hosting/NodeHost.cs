@@ -408,7 +408,7 @@ internal sealed class NodeHost : IAsyncDisposable
                 Shards = settings,
                 CheckpointIntervalMs = (long)options.Checkpoint.Idle.TotalMilliseconds,
                 UrgentIntervalMs = (long)options.Checkpoint.Waiting.TotalMilliseconds,
-                UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.Waiting.TotalMilliseconds / 2),
+                UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.Waiting.TotalMilliseconds / 5),
                 ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
                 Seed = Random.Shared.Next(),
             },

@@ -379,7 +379,7 @@ public class NodeDecisionTests
 
     [Theory]
     [InlineData(0, 5)]
-    [InlineData(3, 9)]
+    [InlineData(4, 8)]
     [InlineData(200, 10)]
     public void Results_gather_the_longer_the_more_a_commit_costs_within_bounds(long tookMs, long pauseMs)
     {
@@ -396,6 +396,24 @@ public class NodeDecisionTests
         Take<Commit>().ShouldBeEmpty();
         core.Settle(endMs + pauseMs, effects);
         Take<Commit>().ShouldHaveSingleItem();
+    }
+
+    [Theory]
+    [InlineData(1_000, 5, 10)]
+    [InlineData(300_000, 5, 39)]
+    [InlineData(300_000, 30, 100)]
+    [InlineData(300_000, 200, 399)]
+    public void After_a_commit_of_much_state_and_few_results_they_gather_for_longer(int stateBytes, long tookMs, long pauseMs)
+    {
+        Run(Zero);
+        var large = $$"""[{"stationId":"S0","value":"{{new string('x', stateBytes)}}"}]""";
+        Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(large))));
+        Answer("{}");
+        var endMs = Now + 10 + tookMs;
+        Handle(new CommitFinished(Store(Commit(Now + 10).Checkpoints)), endMs);
+        Read(Zero, 1, endMs);
+        Answer("{}", endMs);
+        core.NextDueMs.ShouldBe(endMs + pauseMs);
     }
 
     [Fact]
