@@ -128,7 +128,8 @@ internal sealed class ClusterSystem : IAsyncDisposable
         var owned = new OwnedShards(owner);
         var region = await ClusterSharding.Get(system).StartAsync(
             Type,
-            entity => Props.Create(() => new ShardEntity(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owned)),
+            // Given as an expression, its arguments would be compiled anew for each shard.
+            entity => Props.Create<ShardEntity>(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owned),
             ClusterShardingSettings.Create(system).WithRole(ShardRole),
             new ShardNumbers(),
             new ShardAllocation(settings.Shards),
