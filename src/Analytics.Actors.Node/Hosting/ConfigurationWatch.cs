@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Membership;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -52,7 +53,7 @@ internal sealed class ConfigurationWatch(
             try
             {
                 var isDone = Runs == current.ConfigurationVersion;
-                await wake.WaitAsync(isDone ? Interval : TakingOver, stopping.Token).ConfigureAwait(false);
+                await wake.WaitAsync(isDone ? Beat.Until(Interval) : TakingOver, stopping.Token).ConfigureAwait(false);
                 await LookAsync().ConfigureAwait(false);
                 Interlocked.Exchange(ref runs, await shards.Ask(core => core.ConfigurationVersion).WaitAsync(stopping.Token).ConfigureAwait(false));
             }

@@ -1,3 +1,5 @@
+using Analytics.Actors.Node.Membership;
+
 namespace Analytics.Actors.Node.Hosting;
 
 /// <summary>
@@ -41,7 +43,7 @@ internal sealed class LoopWatch(Func<long?> turns, TimeProvider time) : IAsyncDi
                 return;
             }
 
-            await Task.WhenAny(Task.Delay(Interval, time, stopping.Token)).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(Beat.Until(Interval), time, stopping.Token)).ConfigureAwait(false);
         }
     }
 }

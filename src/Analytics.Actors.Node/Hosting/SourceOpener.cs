@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Membership;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting;
@@ -171,7 +172,7 @@ internal sealed class SourceOpener : IAsyncDisposable
             {
                 // A node with another database that starts meanwhile must find this one in the group.
                 var isUntold = committedAt is null && look < QuickMisses;
-                await wake.WaitAsync(misses is > 0 and < QuickMisses || isUntold ? Again : Interval, stopping.Token).ConfigureAwait(false);
+                await wake.WaitAsync(misses is > 0 and < QuickMisses || isUntold ? Again : Beat.Until(Interval), stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {

@@ -267,7 +267,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
         (IReadOnlySet<string> Running, long At) changed = (NoShards, Stopwatch.GetTimestamp());
         while (!system.Terminated.IsCompleted)
         {
-            if (!(askedAt is { } asked && Stopwatch.GetElapsedTime(asked) < StartAgainAfter) && system.StartShards()) askedAt = Stopwatch.GetTimestamp();
+            // Once it has joined, each look is one to ask.
+            var hasJustAsked = !joined.Task.IsCompleted && askedAt is { } asked && Stopwatch.GetElapsedTime(asked) < StartAgainAfter;
+            if (!hasJustAsked && system.StartShards()) askedAt = Stopwatch.GetTimestamp();
             var places = system.PlacesShards;
             var isUp = system.Cluster.SelfMember.Status == MemberStatus.Up;
             var running = isUp && (places || !joined.Task.IsCompleted) ? await RunningAsync(system).ConfigureAwait(false) : NoShards;
@@ -277,7 +279,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             else if (Stopwatch.GetElapsedTime(changed.At) > settings.HandOffLimit + PlacedWithin && !RowsHaveAll())
                 throw new InvalidOperationException($"{settings.Shards - running.Count} shards are run by nobody: this node is to place them, and does not");
             if (joined.Task.IsCompleted) system.Rest();
-            await Task.WhenAny(system.Terminated, Task.Delay(joined.Task.IsCompleted ? StartAgainAfter : Glance)).ConfigureAwait(false);
+            await Task.WhenAny(system.Terminated, Task.Delay(joined.Task.IsCompleted ? Beat.Until(StartAgainAfter) : Glance)).ConfigureAwait(false);
         }
     }
 
@@ -335,7 +337,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             }
 
             DownWhoLostTheStore(system.Cluster, rows);
-            await Task.WhenAny(system.Terminated, Task.Delay(Look, stopping.Token)).ConfigureAwait(false);
+            await Task.WhenAny(system.Terminated, Task.Delay(Beat.Until(Look), stopping.Token)).ConfigureAwait(false);
         }
     }
 

@@ -28,8 +28,8 @@ internal sealed class ShardAllocation(int shards) : IActorSystemDependentAllocat
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations, IImmutableSet<string> rebalanceInProgress)
     {
         // Shards that have just been released are nowhere for a moment. Without them each node seems to have too many.
-        var placed = currentShardAllocations.Values.SelectMany(ids => ids).Concat(rebalanceInProgress).Distinct(StringComparer.Ordinal).Count();
-        return placed < shards
+        return currentShardAllocations.Count < 2
+            || currentShardAllocations.Values.SelectMany(ids => ids).Concat(rebalanceInProgress).Distinct(StringComparer.Ordinal).Count() < shards
             ? Task.FromResult<IImmutableSet<string>>(ImmutableHashSet<string>.Empty)
             : even.Rebalance(currentShardAllocations, rebalanceInProgress);
     }
