@@ -143,8 +143,8 @@ internal sealed record KafkaClientOptions
                 ["fetch.queue.backoff.ms"] = "2",
                 // Shared fetches: one partition's backlog must not fill a whole response, or other topics starve.
                 ["max.partition.fetch.bytes"] = "262144",
-                // The byte limit bounds the queue; a count in the default's size would stall a fast reader of small records.
-                ["queued.min.messages"] = "10000000",
+                // The limit of the queue's bytes counts values alone, and a record takes 300 more there: of small ones it would let in a million.
+                ["queued.min.messages"] = "100000",
             },
             Consumer);
         config["client.id"] = $"{ClientId}-{role}";

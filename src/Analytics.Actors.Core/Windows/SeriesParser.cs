@@ -15,7 +15,7 @@ internal static class SeriesParser
             var reader = new Utf8JsonReader(json);
             reader.Read();
             reader.Read();
-            var values = new List<double>();
+            var values = new List<double>(json.Count((byte)',') + 1);
             if (reader.TokenType == JsonTokenType.StartArray) return TryReadTable(ref reader, values, out series);
             if (!TryReadNumbers(ref reader, values)) return false;
             series = new NumericSeries(values.ToArray(), values.Count, 1);
@@ -52,11 +52,14 @@ internal static class SeriesParser
     {
         for (; reader.TokenType != JsonTokenType.EndArray; reader.Read())
         {
-            if (reader.TokenType == JsonTokenType.Number) values.Add(JsonText.ReadNumber(reader.ValueSpan, out _));
+            if (reader.TokenType == JsonTokenType.Number) values.Add(Read(reader.ValueSpan));
             else if (reader.TokenType == JsonTokenType.Null) values.Add(double.NaN);
             else return false;
         }
 
         return true;
     }
+
+    private static double Read(ReadOnlySpan<byte> number) =>
+        GridNumber.TryRead(number, 0, out var plain) == number.Length ? plain.Value : JsonText.ReadNumber(number, out _);
 }

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -15,11 +16,6 @@ internal static class Pickle
 {
     // The most that anything but a text or a long integer takes.
     private const int ValueBytesMax = 9;
-
-    // So many digits are exact in a double, and so are these powers: their quotient is rounded once, and rightly.
-    private const int ExactDigits = 15;
-
-    private static ReadOnlySpan<double> Powers => [1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14];
 
     private static readonly SearchValues<byte> OfNumbers = SearchValues.Create("+-.0123456789Ee"u8);
 
@@ -91,27 +87,17 @@ internal static class Pickle
 
     private static int Number(ReadOnlySpan<byte> json, PooledBuffer to)
     {
-        var first = json[0] == '-' ? 1 : 0;
-        var (end, point, digits) = (first, -1, 0L);
-        for (; end < json.Length; end++)
+        var end = GridNumber.TryRead(json, 0, out var number);
+        if (end == PlainJson.Failed || (number.Decimals == 0 && number.Integer != (int)number.Integer)) return LongNumber(json, to);
+        if (number.Decimals > 0)
         {
-            if ((uint)(json[end] - '0') <= 9) digits = unchecked(digits * 10 + (json[end] - '0'));
-            else if (json[end] == '.') point = end;
-            else break;
-        }
-
-        if (end == first) return PlainJson.Failed;
-        if (end - first > ExactDigits || (PlainJson.At(json, end) | 0x20) == 'e' || (point < 0 && digits > int.MaxValue)) return LongNumber(json, to);
-        if (point >= 0)
-        {
-            var size = digits / Powers[end - point - 1];
-            Float(first == 0 ? size : -size, to);
+            Float(number.Value, to);
             return end;
         }
 
         var room = to.GetSpan(ValueBytesMax);
         room[0] = BinInt;
-        BinaryPrimitives.WriteInt32LittleEndian(room[1..], (int)(first == 0 ? digits : -digits));
+        BinaryPrimitives.WriteInt32LittleEndian(room[1..], (int)number.Integer);
         to.Advance(1 + sizeof(int));
         return end;
     }

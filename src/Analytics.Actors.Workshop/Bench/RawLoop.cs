@@ -194,7 +194,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
             GroupId = "raw",
             EnableAutoCommit = false,
             AutoOffsetReset = AutoOffsetReset.Earliest,
-            // As the node's: many records are fetched ahead.
+            // Many records are fetched ahead: where its queue is full, the client rests for a second.
             QueuedMinMessages = 10_000_000,
             QueuedMaxMessagesKbytes = 65_536,
         };
