@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace Analytics.Actors.Core.Windows;
 
 /// <summary>The orders of a closed second as one input member. The list is made for those who ask for it.</summary>
@@ -11,9 +13,22 @@ internal sealed class OrdersFragment(string[] names, ReadOnlyMemory<byte> orders
     {
         if (name != names[0]) return default;
         // Each order loses its tag and length, of at least two bytes, and gets a comma.
-        var json = new JsonBuilder(orders.Length + 2).StartList();
-        for (var rest = orders; !rest.IsEmpty;) json.Value(OrderBuffer.TakeFirst(ref rest).Span);
-        return json.EndList().ToArray();
+        var json = new ArrayBufferWriter<byte>(orders.Length + 2);
+        WriteJson(name, json);
+        return json.WrittenMemory;
+    }
+
+    public override void WriteJson(string name, IBufferWriter<byte> destination)
+    {
+        if (name != names[0]) return;
+        destination.Write("["u8);
+        for (var rest = orders; !rest.IsEmpty;)
+        {
+            destination.Write(OrderBuffer.TakeFirst(ref rest).Span);
+            if (!rest.IsEmpty) destination.Write(","u8);
+        }
+
+        destination.Write("]"u8);
     }
 
     public override bool TryGetSeries(string name, out NumericSeries series) => SeriesParser.TryParse(GetJson(name).Span, out series);
