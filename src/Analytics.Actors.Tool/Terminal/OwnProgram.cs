@@ -20,10 +20,12 @@ internal static class OwnProgram
         var host = Environment.ProcessPath ?? throw new InvalidOperationException("The path of this program is not known.");
         var name = Path.GetFileNameWithoutExtension(host);
         var isExecutable = name == program.GetName().Name;
-        var start = new ProcessStartInfo(isExecutable || name == "dotnet" ? host : "dotnet", isExecutable ? arguments : arguments.Prepend(program.Location))
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
-        };
-        return NodeVariables.WithoutNodeVariables(start);
+        return At(isExecutable || name == "dotnet" ? host : "dotnet", isExecutable ? arguments : arguments.Prepend(program.Location));
     }
+
+    /// <summary>The same for an executable file.</summary>
+    public static ProcessStartInfo At(string file, IEnumerable<string> arguments) => NodeVariables.WithoutNodeVariables(new ProcessStartInfo(file, arguments)
+    {
+        RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
+    });
 }

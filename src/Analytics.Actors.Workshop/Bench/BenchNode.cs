@@ -75,11 +75,26 @@ internal sealed partial class BenchNode : IAsyncDisposable
     }
 
     /// <summary>Starts the last node once more, with what its store holds: after <see cref="StopAsync"/> or <see cref="KillAsync"/>.</summary>
-    public async Task StartAgainAsync(CancellationToken cancellation)
+    public Task StartAgainAsync(CancellationToken cancellation) => AwaitListeningAsync(BenchNodeVerb.Run + file, cancellation);
+
+    /// <summary>The same after <see cref="KillAsync"/>, as users start one: in a process of its own, which is the last.</summary>
+    /// <param name="program">See <see cref="BenchOptions.Program"/>.</param>
+    /// <returns>The time since its process was started.</returns>
+    public async Task<Stopwatch> StartProcessAsync(string? program, CancellationToken cancellation)
+    {
+        await process.KillAsync().ConfigureAwait(false);
+        var (time, killed) = (Stopwatch.StartNew(), process);
+        process = BenchProcess.StartOf(program, "node", "--config", file, OwnProgram.UntilInputEnds);
+        await killed.DisposeAsync().ConfigureAwait(false);
+        await AwaitListeningAsync(null, cancellation).ConfigureAwait(false);
+        return time;
+    }
+
+    private async Task AwaitListeningAsync(string? order, CancellationToken cancellation)
     {
         hasNode = true;
         var started = await process.AskAsync(
-            BenchNodeVerb.Run + file, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
+            order, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
         http.CancelPendingRequests();
         address = new Uri(ApiAddress().Match(started).Value);
         GrpcAddress = new Uri($"http://{EngineAddress().Match(started).Groups[1].Value}");

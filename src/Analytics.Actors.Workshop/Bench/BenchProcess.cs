@@ -18,10 +18,10 @@ internal sealed class BenchProcess : IAsyncDisposable
     private readonly List<(Predicate<string> IsMeant, TaskCompletionSource<string> Found)> waiting = [];
     private string lastWords = "";
 
-    private BenchProcess(string verb, IEnumerable<string> arguments)
+    private BenchProcess(string verb, ProcessStartInfo start)
     {
         this.verb = verb;
-        process = new Process { StartInfo = OwnProgram.Of(typeof(BenchProcess).Assembly, arguments.Prepend(verb)) };
+        process = new Process { StartInfo = start };
         process.OutputDataReceived += (_, line) => Hear(line.Data);
         process.ErrorDataReceived += (_, line) => Hear(line.Data);
         process.Start();
@@ -30,7 +30,11 @@ internal sealed class BenchProcess : IAsyncDisposable
         _ = process.WaitForExitAsync().ContinueWith(_ => FailWaiting(), TaskScheduler.Default);
     }
 
-    public static BenchProcess Start(string verb, params IEnumerable<string> arguments) => new(verb, arguments);
+    public static BenchProcess Start(string verb, params IEnumerable<string> arguments) => StartOf(null, verb, arguments);
+
+    /// <param name="program">Another one that has the verb; null: this one.</param>
+    public static BenchProcess StartOf(string? program, string verb, params IEnumerable<string> arguments) => new(
+        verb, program is null ? OwnProgram.Of(typeof(BenchProcess).Assembly, arguments.Prepend(verb)) : OwnProgram.At(program, arguments.Prepend(verb)));
 
     /// <summary>Writes a line to it and gives the next line that fits.</summary>
     public async Task<string> AskAsync(string? line, Predicate<string> isAnswer, TimeSpan limit, CancellationToken cancellation)

@@ -28,10 +28,15 @@ internal sealed class BenchVerb(IReadOnlyList<IBenchScenario> scenarios)
         var check = new Option<bool>("--check") { Description = "fails (1) where a goal is not met" };
         var cold = new Option<bool>("--no-warm-up") { Description = "the first round counts too" };
         var bootstrap = Brokers.Option("BENCH_BOOTSTRAP", "an embedded one");
+        var program = new Option<FileInfo>("--program")
+        {
+            Description = "the installed program whose start \"restart\" measures [default: this one]", HelpName = "FILE",
+        };
+        program.AcceptExistingOnly();
         var list = new Option<bool>("--list") { Description = "says what there is, and measures nothing" };
         var command = new Command("bench", "how fast it is on this machine, beside what the client library alone can do")
         {
-            names, runs, records, stations, seconds, cold, json, check, list, bootstrap,
+            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program,
         };
         command.SetAction((parse, cancellation) =>
         {
@@ -51,6 +56,7 @@ internal sealed class BenchVerb(IReadOnlyList<IBenchScenario> scenarios)
                 Stations = parse.GetValue(stations),
                 Seconds = parse.GetValue(seconds),
                 BootstrapServers = parse.GetValue(bootstrap),
+                Program = parse.GetValue(program)?.FullName,
             };
             return RunAsync(
                 Chosen(parse.GetValue(names) ?? []), options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,

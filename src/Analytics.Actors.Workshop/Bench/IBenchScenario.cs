@@ -36,6 +36,9 @@ internal sealed record BenchOptions
     /// <summary>The user's brokers, host:port, comma-separated; null: embedded ones.</summary>
     public string? BootstrapServers { get; init; }
 
+    /// <summary>The program whose start is measured, as it is installed; null: this one, which is compiled while it starts.</summary>
+    public string? Program { get; init; }
+
     /// <summary>How long a run lasts, of scenarios that are a matter of time and not of records.</summary>
     public double? Seconds { get; init; }
 }

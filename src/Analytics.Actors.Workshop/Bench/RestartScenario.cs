@@ -10,7 +10,10 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class RestartScenario : IBenchScenario
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(5), Patience = TimeSpan.FromSeconds(120);
+    // Of the program as it is installed.
+    private const double GoalSeconds = 1.2;
+
+    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20), Patience = TimeSpan.FromSeconds(120);
     private static readonly int[] Sizes = [1_000, 100_000, 1_000_000];
 
     public string Name => "restart";
@@ -39,7 +42,8 @@ internal sealed class RestartScenario : IBenchScenario
             .. sizes.SelectMany(size => (IEnumerable<BenchFigure>)
             [
                 Medians.Figure(
-                    Name, Variant(size, "first record"), [.. runs[size].Select(one => one.First)], "s", [.. runs[sizes[0]].Select(one => one.First)]),
+                    Name, Variant(size, "first record"), [.. runs[size].Select(one => one.First)], "s", [.. runs[sizes[0]].Select(one => one.First)],
+                    options.Program is null ? null : BenchGoal.AtMost(GoalSeconds)),
                 Medians.Figure(Name, Variant(size, "all shards"), [.. runs[size].Select(one => one.All)], "s", [.. runs[sizes[0]].Select(one => one.All)]),
                 Medians.Figure(
                     Name, Variant(size, "slowest takeover"), [.. runs[size].Select(one => one.Takeover * 1_000)], "ms",
@@ -78,8 +82,7 @@ internal sealed class RestartScenario : IBenchScenario
             feed.Finish();
         }
 
-        var time = Stopwatch.StartNew();
-        await node.StartAgainAsync(cancellation).ConfigureAwait(false);
+        var time = await node.StartProcessAsync(options.Program, cancellation).ConfigureAwait(false);
         var first = await AppliedAsync(node, applied => applied > 0, time, cancellation).ConfigureAwait(false);
         var all = await AppliedAsync(node, applied => applied >= shards.Count, time, cancellation).ConfigureAwait(false);
         await node.CheckAsync(log, cancellation).ConfigureAwait(false);
