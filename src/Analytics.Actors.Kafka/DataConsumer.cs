@@ -45,6 +45,9 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private readonly Dictionary<TopicPartition, PartitionReading> assigned = [];
     private readonly HashSet<string> known = [];
 
+    // Those of them that the client has still to be told of, with their offsets.
+    private readonly Dictionary<TopicPartition, long> beginning = [];
+
     /// <param name="group">Names the reader to brokers; it is never joined and nothing is committed in it.</param>
     /// <param name="sink">Takes what partitions bring that were assigned without one of their own.</param>
     /// <param name="rights">Hears what the brokers forbid; the taker of a partition that may not be read is told that it is out of range.</param>
@@ -82,6 +85,9 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         });
     }
 
+    /// <summary>What is ordered from now on waits until the task has ended, at most for the limit, and is then carried out together.</summary>
+    public Task Gather(Task until, TimeSpan limit) => loop.Post("gathering orders", () => until.Wait(limit));
+
     public Task Unassign(TopicPartition partition) => loop.Post($"unassigning {partition}", () => Remove(partition));
 
     /// <summary>Stops delivery; what the client had fetched is fetched again later. A partition not assigned is passed over.</summary>
@@ -90,7 +96,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         if (!assigned.TryGetValue(partition, out var state) || state.Paused) return;
         // The client's own pause would do, but when all partitions of a broker are paused its thread sleeps for up to a
         // second and a resumed one waits for it; an assigned one is fetched at once.
-        consumer.IncrementalUnassign([partition.ToClient()]);
+        End(partition);
         state.Paused = true;
     });
 
@@ -118,12 +124,28 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     // From the record before the position on, which is not delivered again. It shows whether the log has lost its end since it was read, and tells
     // the client of which leader the position is: only then does that notice by itself when the log loses its end later.
-    private void Begin(PartitionReading reading, bool isRecordBeforeGone = false) =>
-        consumer.IncrementalAssign([new PartitionOffset(reading.Partition, Math.Max(0, reading.Next!.Value - (isRecordBeforeGone ? 0 : 1))).ToClient()]);
+    private void Begin(PartitionReading reading, bool isRecordBeforeGone = false)
+    {
+        if (beginning.Count == 0) _ = loop.Post("assigning partitions", BeginAll);
+        beginning[reading.Partition] = Math.Max(0, reading.Next!.Value - (isRecordBeforeGone ? 0 : 1));
+    }
+
+    // Behind all orders that wait. A broker has one fetch at a time: one for the first partitions alone may wait there for half a second.
+    private void BeginAll()
+    {
+        var all = beginning.Select(one => new PartitionOffset(one.Key, one.Value).ToClient()).ToList();
+        beginning.Clear();
+        if (all.Count > 0) consumer.IncrementalAssign(all);
+    }
+
+    private void End(TopicPartition partition)
+    {
+        if (!beginning.Remove(partition)) consumer.IncrementalUnassign([partition.ToClient()]);
+    }
 
     private void Remove(TopicPartition partition)
     {
-        if (assigned.Remove(partition, out var state) && !state.Paused) consumer.IncrementalUnassign([partition.ToClient()]);
+        if (assigned.Remove(partition, out var state) && !state.Paused) End(partition);
     }
 
     private void Lose(PartitionReading reading, string why)
@@ -169,7 +191,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
                 _ = loop.Post($"taking {partition} up again", () =>
                 {
                     if (!ReferenceEquals(assigned.GetValueOrDefault(partition), state) || state.Paused) return;
-                    consumer.IncrementalUnassign([partition.ToClient()]);
+                    End(partition);
                     Begin(state, isRecordBeforeGone: offset == state.Next - 1);
                 });
                 return;

@@ -287,7 +287,14 @@ internal sealed class NodeLoop : IShardOwner
             events.Clear();
         }
 
-        foreach (var effect in effects) CarryOut(effect);
+        var hasBegun = false;
+        foreach (var effect in effects)
+        {
+            CarryOut(effect);
+            hasBegun |= effect is ShardBegins;
+        }
+
+        if (hasBegun && !core.Phases.Any(slot => slot.Phase == ShardPhase.TakingOver)) sources?.TakenOver();
         effects.Clear();
         HandOut();
     }

@@ -23,12 +23,16 @@ internal sealed class SourceConsumers(
 {
     private static readonly TimeSpan AskAgain = TimeSpan.FromSeconds(2);
 
+    // So long the first partitions wait for those of shards that are still being taken over.
+    private static readonly TimeSpan GatherLimit = TimeSpan.FromMilliseconds(250);
+
     // With fewer records before it a partition that had a backlog has none any more.
     private const long BacklogUntil = 1_000;
 
     private readonly Lock gate = new();
     private readonly Dictionary<(TopicPartition Partition, ReadingPlace Stream), Reading> readings = [];
     private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource takenOver = new();
     private readonly CancellationTokenSource stopping = new();
     private readonly SchemaRegistry? schemas = options.SchemaRegistry.Count == 0 ? null : new SchemaRegistry(options.SchemaRegistry, options.MaxRecordBytes);
     private Fetcher? front, backlog, behind;
@@ -49,9 +53,12 @@ internal sealed class SourceConsumers(
 
             // Where it had a backlog it probably has one still.
             Begin(order,
-                order.Stream == ReadingPlace.Behind ? behind ??= New("sources-behind") : reading is { HasBacklog: true } ? backlog! : front ??= New("sources"));
+                order.Stream == ReadingPlace.Behind ? behind ??= New("sources-behind") : reading is { HasBacklog: true } ? backlog! : front ??= NewFront());
         }
     }
+
+    /// <summary>No shard is being taken over, and what they read has been ordered.</summary>
+    public void TakenOver() => takenOver.TrySetResult();
 
     public void Pause(PauseSource order)
     {
@@ -84,6 +91,13 @@ internal sealed class SourceConsumers(
         await stopping.CancelAsync().ConfigureAwait(false);
         foreach (var fetcher in new[] { front, backlog, behind }.OfType<Fetcher>()) await fetcher.Consumer.DisposeAsync().ConfigureAwait(false);
         schemas?.Dispose();
+    }
+
+    private Fetcher NewFront()
+    {
+        var fetcher = New("sources");
+        _ = fetcher.Consumer.Gather(takenOver.Task, GatherLimit);
+        return fetcher;
     }
 
     private Fetcher New(string role)

@@ -40,6 +40,37 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
+    public async Task Orders_that_have_gathered_are_carried_out_as_if_they_had_come_one_by_one()
+    {
+        var topic = fixture.NewTopic(4);
+        var partitions = Enumerable.Range(0, 4).Select(partition => new TopicPartition(topic, partition)).ToArray();
+        var (moved, gone, paused, resumed) = (partitions[0], partitions[1], partitions[2], partitions[3]);
+        using var producer = new PartitionProducer(fixture.Options);
+        foreach (var partition in partitions) await producer.SendNumbersAsync(partition, 0, 3);
+        var (sink, gathered) = (new RecordingSink(), new TaskCompletionSource());
+        await using var consumer = new DataConsumer(fixture.Options, "reader", sink);
+
+        Task[] orders =
+        [
+            consumer.Gather(gathered.Task, Waiting.AtMost), .. partitions.Select(partition => consumer.Assign(partition, 0)),
+            consumer.Assign(moved, 2), consumer.Unassign(gone), consumer.Pause(paused), consumer.Pause(resumed), consumer.Resume(resumed),
+        ];
+        orders.ShouldAllBe(order => !order.IsCompleted);
+        gathered.SetResult();
+        await Task.WhenAll(orders);
+        await sink.WaitForOffset(moved, 2);
+        await sink.WaitForOffset(resumed, 2);
+        partitions.Select(partition => sink.Offsets(partition).Length).ShouldBe([1, 0, 0, 3]);
+        await consumer.Resume(paused);
+        await sink.WaitForOffset(paused, 2);
+
+        // Whoever is waited for in vain holds nothing up for good.
+        _ = consumer.Gather(new TaskCompletionSource().Task, TimeSpan.FromMilliseconds(1));
+        await consumer.Assign(gone, 0);
+        await sink.WaitForOffset(gone, 2);
+    }
+
+    [Fact]
     public async Task Many_topics_are_assigned_without_waiting_for_a_fetch_for_each()
     {
         // A fetch that finds nothing is answered after two seconds, and whatever else the client asks waits behind it.
