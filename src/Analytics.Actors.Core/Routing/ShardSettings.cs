@@ -45,7 +45,7 @@ internal sealed record ShardSettings
     /// <summary>Calls that a shard may have begun and not finished before it stops reading.</summary>
     public int CallsMax { get; init; } = 10_000;
 
-    /// <summary>For so many checkpoints after a crash each call is written down before it begins, which costs a checkpoint's time and room; at least 1.</summary>
+    /// <summary>For so many checkpoints after a crash each call is written down before it begins; at least 1.</summary>
     public int CarefulCheckpoints { get; init; } = 500;
 
     /// <summary>Outbox bytes of a shard at which it stops reading.</summary>

@@ -42,7 +42,7 @@ internal sealed class BrokerContact(PositionLookup lookup, string topic, TimePro
             var isAnswered = await lookup.IsAnsweredAsync(topic, Interval).ConfigureAwait(false);
             if (isAnswered) Interlocked.Exchange(ref answeredAt, time.GetTimestamp());
             isMissed = !isAnswered;
-            await Task.WhenAny(Task.Delay(Beat.Until(Interval), time, stopping.Token)).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(Beat.Until(Interval, time), time, stopping.Token)).ConfigureAwait(false);
         }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class LoopWatch(Func<long?> turns, TimeProvider time) : IAsyncDi
                 return;
             }
 
-            await Task.WhenAny(Task.Delay(Beat.Until(Interval), time, stopping.Token)).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(Beat.Until(Interval, time), time, stopping.Token)).ConfigureAwait(false);
         }
     }
 }

@@ -7,8 +7,10 @@ namespace Analytics.Actors.Node.Membership;
 internal static class Beat
 {
     /// <summary>How long until the next multiple of the interval: more than nothing, and no more than the interval.</summary>
-    public static TimeSpan Until(TimeSpan interval)
+    /// <param name="time">Another one than the system's wakes no thread: by it the whole interval passes.</param>
+    public static TimeSpan Until(TimeSpan interval, TimeProvider? time = null)
     {
+        if (time is not null && time != TimeProvider.System) return interval;
         // The clock by which the runtime's timers go.
         var intervalMs = (long)interval.TotalMilliseconds;
         return TimeSpan.FromMilliseconds(intervalMs - (Environment.TickCount64 % intervalMs));

@@ -226,7 +226,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             {
                 await BeatAsync(stopping.Token).ConfigureAwait(false);
                 // What happens at once is told soon, and together.
-                if (await Task.WhenAny(next.Task, Task.Delay(Beat.Until(Interval), time, stopping.Token)).ConfigureAwait(false) == next.Task)
+                if (await Task.WhenAny(next.Task, Task.Delay(Beat.Until(Interval, time), time, stopping.Token)).ConfigureAwait(false) == next.Task)
                     await Task.Delay(Gathering, time, stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)

@@ -61,5 +61,15 @@ public sealed class ClusterTimerTests : IDisposable
     public void What_is_repeated_comes_at_multiples_of_its_interval(long due, long interval, long now, long expected) =>
         ClusterTimer.NextMs(due, interval, now).ShouldBe(expected);
 
+    [Fact]
+    public void The_nodes_own_looks_come_at_the_same_multiples_unless_their_time_is_another()
+    {
+        var interval = TimeSpan.FromSeconds(2);
+        var (before, until, after) = (Environment.TickCount64, (long)Beat.Until(interval, TimeProvider.System).TotalMilliseconds, Environment.TickCount64);
+        until.ShouldBeInRange(1, 2_000);
+        ((after + until) / 2_000 * 2_000).ShouldBeGreaterThanOrEqualTo(before + until);
+        Beat.Until(interval, new Hosting.ManualTime()).ShouldBe(interval);
+    }
+
     public void Dispose() => timer.Dispose();
 }
