@@ -144,7 +144,7 @@ internal sealed record KafkaClientOptions
                 // Shared fetches: one partition's backlog must not fill a whole response, or other topics starve.
                 ["max.partition.fetch.bytes"] = "262144",
                 // The limit of the queue's bytes counts values alone, and a record takes 300 more there: of small ones it would let in a million.
-                ["queued.min.messages"] = "100000",
+                ["queued.min.messages"] = "250000",
             },
             Consumer);
         config["client.id"] = $"{ClientId}-{role}";

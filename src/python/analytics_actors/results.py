@@ -6,7 +6,7 @@ import dataclasses
 import enum
 import json
 import math
-from typing import Any, Callable, Iterable, Optional
+from typing import Any, Optional
 
 DEPTH_MAX = 64
 
@@ -18,9 +18,9 @@ def to_json(result: Any) -> Optional[bytes]:
     if not isinstance(result, dict):
         result = _object(result)
     try:
-        return "".join(_quickly(result, 0)).encode()
-    except (TypeError, ValueError, RecursionError):
-        # What is rare is looked for only once the quick way has failed: NaN, keys that are no text, half surrogate pairs, what holds itself.
+        return _encode(result).encode()
+    except (TypeError, ValueError):
+        # What is rare is looked for only once the quick way has failed: NaN, keys that are no text, half surrogate pairs.
         return _encode(_plain(result, "the result", 0)).encode()
 
 
@@ -64,20 +64,6 @@ def _convert(value: Any) -> Any:
 
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
-
-
-def _quick_encoder() -> Callable[[Any, int], Iterable[str]]:
-    """For each value json makes its encoder in C anew, which costs more than a small result. Where a Python has no such one, or another, that will do."""
-    try:
-        encoder = json.encoder.c_make_encoder(None, _convert, json.encoder.encode_basestring, None, ":", ",", False, False, False)  # type: ignore
-        if "".join(encoder({"a": [1.5, "ä"]}, 0)) == '{"a":[1.5,"ä"]}':
-            return encoder  # type: ignore
-    except (AttributeError, TypeError):
-        pass
-    return lambda value, _: (_encode(value),)
-
-
-_quickly = _quick_encoder()
 
 
 def _plain(value: Any, where: str, depth: int) -> Any:
