@@ -6,7 +6,8 @@ import dataclasses
 import enum
 import json
 import math
-from typing import Any, Optional
+import threading
+from typing import Any, Callable, Dict, Iterable, Optional
 
 DEPTH_MAX = 64
 
@@ -18,10 +19,12 @@ def to_json(result: Any) -> Optional[bytes]:
     if not isinstance(result, dict):
         result = _object(result)
     try:
-        return _encode(result).encode()
+        return "".join(_quick.encode(result, 0)).encode()
     except (TypeError, ValueError):
         # What is rare is looked for only once the quick way has failed: NaN, keys that are no text, half surrogate pairs.
         return _encode(_plain(result, "the result", 0)).encode()
+    finally:
+        _quick.open.clear()
 
 
 def _object(result: Any) -> Any:
@@ -64,6 +67,24 @@ def _convert(value: Any) -> Any:
 
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
+
+
+class _Quick(threading.local):
+    """For each value json makes its encoder in C anew, which costs more than a small result. Where a Python has no such one, or another, that will do."""
+
+    def __init__(self) -> None:
+        #: Lists and objects that are being written: so one that holds itself is found. A failure leaves them behind.
+        self.open: Dict[int, Any] = {}
+        self.encode: Callable[[Any, int], Iterable[str]] = lambda value, _: (_encode(value),)
+        try:
+            made = json.encoder.c_make_encoder(self.open, _convert, json.encoder.encode_basestring, None, ":", ",", False, False, False)  # type: ignore
+            if "".join(made({"a": [1.5, "ä"]}, 0)) == '{"a":[1.5,"ä"]}':
+                self.encode = made
+        except (AttributeError, TypeError):
+            pass
+
+
+_quick = _Quick()
 
 
 def _plain(value: Any, where: str, depth: int) -> Any:

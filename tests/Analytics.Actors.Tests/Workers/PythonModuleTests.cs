@@ -97,6 +97,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("import sys; sys.exit(3)", "SystemExit: 3 (m.py:2, in f)")]
     [InlineData("raise ValueError('two\\nlines')", "ValueError: two lines (m.py:2, in f)")]
     [InlineData("a = []; a.append(a); return {'a': a}", "ValueError: a is deeper than 64 levels")]
+    [InlineData("import sys; sys.setrecursionlimit(10 ** 7); a = {}; a['a'] = a; return a", "ValueError: a is deeper than 64 levels")]
     public async Task What_goes_wrong_in_a_call_is_one_line_with_the_users_own_place(string body, string expected)
     {
         var module = Load($"def f(station_id, module_input):\n    {body}\n");
