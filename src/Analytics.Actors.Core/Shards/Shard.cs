@@ -332,7 +332,7 @@ internal sealed class Shard
         Outputs.Outbox.Committed(taken.Checkpoint.OutboxAdded, taken.Held);
         receiver.CheckpointCommitted();
         Orders.Committed(number);
-        around.Calls.CheckpointCommitted();
+        around.Calls.CheckpointCommitted(stations.IsScanned);
         stations.Committed(number);
     }
 

@@ -9,8 +9,9 @@ namespace Analytics.Actors.Core.Stations;
 /// </summary>
 /// <param name="carefulCheckpoints">
 /// Above 0: the owner before may have ended in the middle of calls. Then one begins only when the checkpoint with its attempt has committed: else a module
-/// that takes the process down would do so for ever, uncounted. That holds for what is triggered until so many checkpoints have committed: by then
-/// the shard is beyond where it ended, or the next owner begins nearer to it. With 0 a call that had begun was interrupted, which is no attempt.
+/// that takes the process down would do so for ever, uncounted. That holds for what is triggered until all timers are known and so many more checkpoints
+/// have committed: by then the shard is beyond where it ended, or the next owner begins nearer to it. It holds for good for spans of event time, whose
+/// silence each owner counts anew. With 0 a call that had begun was interrupted, which is no attempt.
 /// </param>
 internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints = 0)
 {
@@ -70,7 +71,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         var id = IdOf(trigger);
         running.Add(id);
         var call = new ModuleCall(id, module, trigger.Captured!.ToModuleInput(station.Id)) { TraceParents = trigger.Traces.All };
-        if (trigger.Id < firstTrusted) withheld.Add(call);
+        if (trigger.Id < firstTrusted || (IsCareful && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
     }
 
@@ -129,7 +130,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
     public void CheckpointTaken() => committing = withheld.Count;
 
-    public void CheckpointCommitted()
+    /// <param name="isScanned">The timers of all stations are known.</param>
+    public void CheckpointCommitted(bool isScanned)
     {
         // Those of stations that were paused or forgotten meanwhile do not begin any more.
         for (var index = 0; index < committing; index++)
@@ -139,7 +141,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
         withheld.RemoveRange(0, committing);
         committing = 0;
-        if (++committed == carefulCheckpoints) firstTrusted = NextTriggerId;
+        if (isScanned && ++committed == carefulCheckpoints) firstTrusted = NextTriggerId;
     }
 
     private CallId IdOf(Trigger trigger) => new(outputs.Shard, outputs.Epoch, trigger.Id, trigger.Attempts);

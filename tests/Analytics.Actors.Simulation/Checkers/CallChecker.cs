@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Calls of one station and module never overlap in a process; after an owner that did not release its shard a call that is triggered within the first
-/// checkpoints begins only when the checkpoint with its attempt has committed; and no owner commits after its last checkpoint.
+/// Calls of one station and module never overlap in a process; after an owner that did not release its shard a call for a span, or one that is
+/// triggered within the first checkpoints, begins only when the checkpoint with its attempt has committed; and no owner commits after its last checkpoint.
 /// </summary>
 internal sealed class CallChecker(Cluster cluster)
 {
@@ -53,7 +53,7 @@ internal sealed class CallChecker(Cluster cluster)
             report(new Finding($"{process.Name}: call {call.Id} of {call.Module.Name} for {station} begins while {running[key]} runs", station));
         // Whatever a zombie's rows have become since: nothing that it does commits.
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
-        if (call.Id.Trigger >= careful.GetValueOrDefault((call.Id.Shard, call.Id.Epoch)).BelowTrigger) return;
+        if (!careful.TryGetValue((call.Id.Shard, call.Id.Epoch), out var care) || (call.Id.Trigger >= care.BelowTrigger && call.Input.Span is null)) return;
         var state = rows.TryGetValue((call.Id.Shard, station), out var row) ? StationState.Parser.ParseFrom(row) : null;
         if (state?.Triggers.Any(trigger => trigger.Id == call.Id.Trigger && trigger.Attempts >= call.Id.Attempt) == true) return;
         report(new Finding(

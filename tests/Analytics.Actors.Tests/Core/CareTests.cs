@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Protocol;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
@@ -10,20 +11,18 @@ public class CareTests
     private const int Careful = 6;
 
     private readonly CoreNode node = new(
-        OneModule("\"batch\": \"none\", \"callTimeout\": \"1h\""), new CoreNodeOptions { Adjust = settings => settings with { CarefulCheckpoints = Careful } });
+        With("""
+            "m": { "topics": ["METERS"], "batch": "none", "callTimeout": "1h" },
+            "minutes": { "topics": ["PARAMS"], "trigger": { "window": "1min" } }
+            """),
+        new CoreNodeOptions { Adjust = settings => settings with { CarefulCheckpoints = Careful } });
 
     // Of each call: whether a checkpoint held its attempt when it began.
     private readonly List<(string Station, bool WasWritten)> begun = [];
 
     public CareTests()
     {
-        node.Module("m", call =>
-        {
-            var row = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities)
-                .LastOrDefault(entity => entity.Kind == EntityKind.Station && entity.Key == call.Station);
-            begun.Add((call.Station, row?.State is { } state && StationState.Parser.ParseFrom(state).Triggers.Any(trigger => trigger.Attempts > 0)));
-            return call.Station == "slow" ? null : CoreNode.Result("{}");
-        });
+        node.Module("m", Begin).Module("minutes", Begin);
         node.Produce(Meters, Values(0, "before"));
         node.Restart();
         begun.Clear();
@@ -55,6 +54,26 @@ public class CareTests
         });
         node.Answer("m", "slow", CoreNode.Result("{}"));
         whenBegun.ShouldBeGreaterThan(checkpoints);
+    }
+
+    [Fact]
+    public void So_is_one_for_a_span_that_silence_ends_long_after_the_crash()
+    {
+        node.Produce(Params, """[{"stationId":"silent","capacity":5}]""");
+        node.Advance(1_000);
+        node.Restart();
+        ProduceOthers();
+        begun[^1].WasWritten.ShouldBeFalse();
+        node.Advance(120_000);
+        begun[^1].ShouldBe(("silent", true));
+    }
+
+    private CallOutcome? Begin(SeenCall call)
+    {
+        var row = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities)
+            .LastOrDefault(entity => entity.Kind == EntityKind.Station && entity.Key == call.Station);
+        begun.Add((call.Station, row?.State is { } state && StationState.Parser.ParseFrom(state).Triggers.Any(trigger => trigger.Attempts > 0)));
+        return call.Station == "slow" ? null : CoreNode.Result("{}");
     }
 
     private void ProduceOthers()
