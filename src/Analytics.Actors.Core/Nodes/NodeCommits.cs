@@ -14,7 +14,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
     // What a row or an output costs beside its bytes.
     private const int RowBytes = 200;
 
-    // The rest after such a commit is so many times as long as it took; where that would hold results up for longer than this, it is the ordinary multiple.
+    // The rest after such a commit is so many times as long as it took, but no longer than this, unless the ordinary multiple is.
     private const int RestPerLargeCommit = 8;
     private const long RestMs = 100;
 

@@ -15,7 +15,7 @@ internal sealed record NodeSettings
     /// <summary>A changed shard is checkpointed at least this often.</summary>
     public long CheckpointIntervalMs { get; init; } = 1_000;
 
-    /// <summary>Pause between commits while results wait to leave; at most 100.</summary>
+    /// <summary>Pause between commits while results wait to leave, unless the last one wrote much state; at most 100.</summary>
     public long UrgentIntervalMs { get; init; } = 10;
 
     /// <summary>After a commit that took little time that pause is shorter, down to this.</summary>

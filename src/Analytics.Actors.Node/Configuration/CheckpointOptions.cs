@@ -8,7 +8,7 @@ internal sealed record CheckpointOptions
     /// <summary>Longest time between two checkpoints of a shard that changed.</summary>
     public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The same while results wait for a checkpoint before they may leave; at most 100 ms.</summary>
+    /// <summary>The same while results wait for a checkpoint before they may leave, unless the last one wrote much state; at most 100 ms.</summary>
     public TimeSpan Waiting { get; init; } = TimeSpan.FromMilliseconds(20);
 
     internal static CheckpointOptions Read(ConfigurationObject section)
