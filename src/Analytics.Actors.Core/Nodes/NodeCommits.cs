@@ -22,7 +22,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Slo
     // go to: each of these is a request to a broker.
     private const int PausePerCommit = 2, PartitionsPerMs = 4;
 
-    // A commit with more outputs takes long enough for the longest pause.
+    // So many outputs of a commit tell well enough to how many partitions they go.
     private const int OutputsLookedAt = 200;
 
     private IReadOnlyList<ShardCheckpoint>? underWay;

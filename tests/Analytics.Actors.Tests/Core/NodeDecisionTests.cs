@@ -28,7 +28,8 @@ public class NodeDecisionTests
     public NodeDecisionTests()
     {
         settings = new ShardSettings { Pipeline = PipelineFiles.Valid(OneModule("\"batch\": \"none\", \"retries\": 3", "\"keyed\": \"station\"")),
-            Group = CoreNode.Group, ShardCount = 2, StoreId = "c0decafe0123" };
+            Group = CoreNode.Group, ShardCount = 2, StoreId = "c0decafe0123",
+            PartitionCounts = new Dictionary<string, int> { ["MODULE-OUTPUT-M"] = 32 } };
         core = new NodeCore(
             new NodeSettings { Shards = settings, CheckpointIntervalMs = 1_000, UrgentIntervalMs = 10, ReleaseLimitMs = 5_000, RetryPauseMinMs = 200,
                 RetryPauseMaxMs = 2_000, Seed = 5, UrgentIntervalMinMs = 5 });
@@ -386,10 +387,7 @@ public class NodeDecisionTests
         Run(Zero);
         Read(Zero, 0);
         Answer("{}");
-        var endMs = Now + 10 + tookMs;
-        Handle(new CommitFinished(Store(Commit(Now + 10).Checkpoints)), endMs);
-        Read(Zero, 1, endMs);
-        Answer("{}", endMs);
+        var endMs = CommitAndAnswerAgain(tookMs);
         core.NextDueMs.ShouldBe(endMs + pauseMs);
 
         core.Settle(endMs + pauseMs, effects, mayCommit: false);
@@ -409,11 +407,20 @@ public class NodeDecisionTests
         var large = $$"""[{"stationId":"S0","value":"{{new string('x', stateBytes)}}"}]""";
         Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(large))));
         Answer("{}");
-        var endMs = Now + 10 + tookMs;
-        Handle(new CommitFinished(Store(Commit(Now + 10).Checkpoints)), endMs);
-        Read(Zero, 1, endMs);
-        Answer("{}", endMs);
+        var endMs = CommitAndAnswerAgain(tookMs);
         core.NextDueMs.ShouldBe(endMs + pauseMs);
+    }
+
+    [Fact]
+    public void So_they_do_after_one_that_let_outputs_go_to_many_partitions()
+    {
+        Run(Zero);
+        // Half of them are the other shard's, and so are half of the 32 partitions.
+        var stations = Enumerable.Range(0, 300).Select(number => $"S{number}").ToArray();
+        Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(Values(1, stations)))));
+        foreach (var begun in Take<BeginCall>()) Handle(new CallReturned(begun.Call.Id, CoreNode.Result("{}"), true));
+        var endMs = CommitAndAnswerAgain(tookMs: 2);
+        core.NextDueMs.ShouldBe(endMs + (2 * 2) + (16 / 4));
     }
 
     [Fact]
@@ -541,6 +548,16 @@ public class NodeDecisionTests
     {
         var call = effects.OfType<BeginCall>().LastOrDefault()?.Call.Id ?? new CallId(Zero, new Epoch(1), 1, 1);
         Handle(new CallReturned(call, CoreNode.Result(json), true), nowMs);
+    }
+
+    // When the commit has ended, and the next result waits for one.
+    private long CommitAndAnswerAgain(long tookMs)
+    {
+        var endMs = Now + 10 + tookMs;
+        Handle(new CommitFinished(Store(Commit(Now + 10).Checkpoints)), endMs);
+        Read(Zero, 1, endMs);
+        Answer("{}", endMs);
+        return endMs;
     }
 
     private Commit Commit(long nowMs = Now + 1_000)
