@@ -37,6 +37,14 @@ internal sealed class ConfigurationObject
 
     public static ConfigurationObject Of(JsonElement element, string path, ConfigurationProblems problems) => new(element, path, problems);
 
+    /// <summary>The top-level object of a file. It accepts the key <c>$schema</c>, which only editors use.</summary>
+    public static ConfigurationObject RootOf(JsonElement element, ConfigurationProblems problems)
+    {
+        var root = Of(element, "", problems);
+        root.Find("$schema")?.Text("the path or URL of a JSON Schema", lengthMax: 4096);
+        return root;
+    }
+
     public bool Has(string key) => members.ContainsKey(key) || problems.Overrides.ContainsKey(ConfigurationProblems.Join(Path, key));
 
     /// <summary>The key's value, from an override or from the file; null where neither has it.</summary>

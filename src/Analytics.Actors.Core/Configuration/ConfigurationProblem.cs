@@ -38,6 +38,9 @@ internal sealed class ConfigurationProblems(string file)
     /// <summary>Values that are valid but probably unintended.</summary>
     public IReadOnlyList<ConfigurationProblem> Warnings => warnings;
 
+    /// <summary>The paths of all keys that readers have requested, whether or not the configuration has them.</summary>
+    public IReadOnlySet<string> KnownPaths => knownPaths;
+
     /// <summary>Overrides by path. A section's value is looked up here first.</summary>
     public IReadOnlyDictionary<string, ConfigurationOverride> Overrides { get; init; } =
         new Dictionary<string, ConfigurationOverride>();

@@ -34,13 +34,13 @@ internal static class PipelineReader
             return new PipelineReadResult(null, problems.Errors);
         }
 
-        var configuration = Read(ConfigurationObject.Of(document.RootElement, "", problems), problems);
+        var configuration = Read(ConfigurationObject.RootOf(document.RootElement, problems), problems);
         return problems.Errors.Count > 0
             ? new PipelineReadResult(null, problems.Errors)
             : new PipelineReadResult(configuration with { Text = Encoding.UTF8.GetString(utf8.Span), Warnings = problems.Warnings }, []);
     }
 
-    private static PipelineConfiguration Read(ConfigurationObject root, ConfigurationProblems problems)
+    internal static PipelineConfiguration Read(ConfigurationObject root, ConfigurationProblems problems)
     {
         var timeZone = ReadTimeZone(root) ?? DefaultTimeZone;
         var codeTables = ReadCodeTables(root);

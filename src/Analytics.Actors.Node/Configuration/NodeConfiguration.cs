@@ -111,7 +111,7 @@ internal static class NodeConfiguration
             return null;
         }
 
-        var options = NodeOptions.Read(ConfigurationObject.Of(document.RootElement, "", problems), directory, outside, place);
+        var options = NodeOptions.Read(ConfigurationObject.RootOf(document.RootElement, problems), directory, outside, place);
         problems.RejectUnknownOverrides();
         return options;
     }

@@ -47,19 +47,22 @@ internal static class HelpText
         List<string> lines = [.. Screen.Wrap(Usage(command), width, 4), .. Screen.Wrap($"  {command.Description}", width, 2)];
         foreach (var paragraph in isExample[false]) lines.AddRange(["", .. Screen.Wrap(paragraph.Replace('\n', ' '), width)]);
 
-        List<(string Name, string Says)> entries =
-        [
-            .. command.Arguments.Where(argument => !argument.Hidden).Select(argument => (argument.Name, Describe(argument))),
-            .. command.Subcommands.Where(below => !below.Hidden).Select(below => (below.Name, below.Description ?? "")),
-            .. command.Options.Where(option => !option.Hidden && option is not HelpOption).OrderBy(NodeClient.IsAccess)
-                .Select(option => (Name(option), Describe(option))),
-        ];
+        var entries = Entries(command);
         var indent = entries.Select(entry => entry.Name.Length + 2 + Gap).Where(length => length <= NameWidthMax).DefaultIfEmpty(NameWidthMax).Max();
         if (entries.Count > 0) lines.Add("");
         foreach (var (name, says) in entries) lines.AddRange(Entry($"  {name}", says, indent, width));
         foreach (var example in isExample[true]) lines.AddRange(["", .. example.TrimEnd().Split('\n')]);
         return string.Join('\n', lines);
     }
+
+    /// <summary>The visible arguments, subcommands and options of a command, with their descriptions and defaults.</summary>
+    public static List<(string Name, string Description)> Entries(Command command) =>
+    [
+        .. command.Arguments.Where(argument => !argument.Hidden).Select(argument => (argument.Name, Describe(argument))),
+        .. command.Subcommands.Where(below => !below.Hidden).Select(below => (below.Name, below.Description ?? "")),
+        .. command.Options.Where(option => !option.Hidden && option is not HelpOption).OrderBy(NodeClient.IsAccess)
+            .Select(option => (Name(option), Describe(option))),
+    ];
 
     // The text beside the name, or below it where the name is too long.
     private static IEnumerable<string> Entry(string name, string says, int indent, int width)
@@ -74,7 +77,7 @@ internal static class HelpText
     public static IReadOnlyList<string> Names(Command command) =>
         command is RootCommand ? [] : [.. command.Parents.OfType<Command>().Take(1).SelectMany(Names), command.Name];
 
-    private static string Usage(Command command)
+    public static string Usage(Command command)
     {
         var arguments = command.Arguments.Where(argument => !argument.Hidden)
             .Select(argument => argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name);

@@ -9,6 +9,8 @@ namespace Analytics.Actors.Tool.Cli;
 /// <param name="text">Indented examples and explanatory paragraphs.</param>
 internal sealed class HelpWithExamples(string text) : SynchronousCommandLineAction
 {
+    public string Text => text;
+
     public static void AddTo(Command command, string text) => command.Add(new HelpOption { Recursive = false, Action = new HelpWithExamples(text) });
 
     /// <summary>Every command below the root that has no examples has its help in the same form.</summary>

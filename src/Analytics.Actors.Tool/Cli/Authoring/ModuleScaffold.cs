@@ -14,6 +14,8 @@ internal static class ModuleScaffold
 {
     private const string Topic = "SCHEDULE-STATION-REALTIME-DATA";
 
+    private static readonly string[] ShippedFiles = [InputFiles.NodeConfigPath, "cluster-config/node.schema.json", "cluster-config/pipeline.schema.json"];
+
     private static readonly string Version =
         typeof(ModuleScaffold).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
@@ -25,8 +27,9 @@ internal static class ModuleScaffold
         var pipelineFile = named ?? InputFiles.LocalPipeline;
         if (pipelineFile is not null) return Write(name, language, pipelineFile, pipelineFile);
         var written = Write(name, language, InputFiles.ShippedPipeline, InputFiles.PipelinePath);
-        if (!File.Exists(InputFiles.NodeConfigPath))
-            File.WriteAllText(InputFiles.NodeConfigPath, File.ReadAllText(Path.Combine(AppContext.BaseDirectory, InputFiles.NodeConfigPath)));
+        foreach (var file in ShippedFiles.Where(file => !File.Exists(file)))
+            File.WriteAllText(file, File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file)));
+
         return $"made: {InputFiles.PipelinePath}, the topics and modules; {InputFiles.NodeConfigPath}, a node on this machine\n{written}";
     }
 

@@ -1,0 +1,40 @@
+namespace Analytics.Actors.Tests.Manual;
+
+/// <summary>Valid configurations that use the sections of the schemas which the shipped files do not use.</summary>
+internal static class SchemaSamples
+{
+    public const string Pipeline = """
+        {
+          "stationTimeZone": { "topic": "A", "member": "zone" },
+          "topics": {
+            "A": { "envelope": [{ "member": "list" }, { "single": "output" }], "shape": { "kind": "fields" }, "window": 3, "fields": [{ "from": "x", "min": 0 }] },
+            "B": { "shape": { "kind": "flat" }, "unwrap": ["gzip", "connect"] },
+            "C": { "period": "1h", "shape": { "kind": "grid", "times": "t", "rowSeries": [{ "from": "x", "none": [1] }] } },
+            "D": {},
+            "MODULE-OUTPUT-M": {}
+          },
+          "modules": {
+            "m": { "topics": ["A"], "onIncomplete": { "call": "1s" }, "batch": { "kind": "window", "length": "1min" } },
+            "n": { "topics": ["A"], "trigger": { "window": "1min", "late": { "correct": "1h" } } },
+            "o": { "topics": ["A"], "trigger": { "interval": "1min" }, "batch": {}, "dependsOn": [{ "module": "m" }] }
+          }
+        }
+        """;
+
+    public const string Node = """
+        {
+          "kafka": { "bootstrapServers": "a:1", "common": { "security.protocol": "SASL_SSL" }, "token": { "file": "token" } },
+          "store": { "path": "a.db" },
+          "pools": { "heavy": { "processes": 2 } },
+          "http": {
+            "tokens": [{ "name": "ops", "token": "0123456789abcdef", "rights": "read" }],
+            "jwt": { "issuer": "i", "audience": "a", "jwks": "https://login.example.org/keys" },
+            "tls": { "certificate": "c.pem", "key": "k.pem" },
+            "cors": { "origins": ["https://console.example.org"] },
+            "rateLimit": { "requestsPerSecond": 5 }
+          },
+          "cluster": {},
+          "telemetry": {}
+        }
+        """;
+}
