@@ -51,7 +51,7 @@ def fees(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     # Some stations send no totals.
     known = _by_hour(module_input.get("outputPowerPerStationAvg") or list(map(sum, by_gun)), times)
     if min(map(len, known)) == 0:
-        raise ValueError(f"{sum(map(len, known))} hours of measured load; fees need one of each hour of the day")
+        raise ValueError(f"only {sum(map(len, known))} hours of measured load are available; pricing requires a value for each hour of the day")
     for hour, forecast in enumerate(_by_hour(module_input.get("loadForecast"), module_input.get("forecastTime"))):
         known[hour] += forecast
     # The hours beside it count too, and large loads more, as they make the peaks.

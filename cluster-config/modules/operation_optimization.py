@@ -116,7 +116,7 @@ class Settings:
 
 def _check(name: str, value: Optional[float], least: float, most: float) -> None:
     if value is not None and not least <= value <= most:
-        raise ValueError(f"{name} is {value}; it must be {least:g} to {most:g}")
+        raise ValueError(f"{name} is {value}; it must be from {least:g} to {most:g}")
 
 
 class Loads(NamedTuple):

@@ -46,11 +46,11 @@ def forecast(station_id: str, module_input: Dict[str, Any], settings: Settings =
     if newest is None:
         # Then the last value is that of the hour before the forecast.
         if first is None:
-            raise ValueError("neither pvTime nor forecastTime says which hours were measured")
+            raise ValueError("cannot determine which hours were measured; provide pvTime or forecastTime")
         newest = first - 1
     power = _series(module_input.get("pvPreDcPower"), newest)
     if len(power) < settings.hoursMin:
-        raise ValueError(f"{len(power)} hours of measured power; a forecast needs {settings.hoursMin}")
+        raise ValueError(f"only {len(power)} hours of measured power are available; a forecast requires {settings.hoursMin}")
     sun = _hour(module_input.get("irradianceTime"), -1) or newest
     direct, diffuse = (_series(module_input.get(name), sun) for name in ("directIrradiance", "diffuseIrradiance"))
     sky = settings.skies.get(str(module_input.get("weatherSituationTomorrow")).lower(), 0.5)

@@ -74,7 +74,7 @@ class ElectricityPriceTest(unittest.TestCase):
         self.assertEqual(usual, fees("S1", module_input))
 
     def test_too_little_data_is_an_error_in_words(self) -> None:
-        with self.assertRaisesRegex(ValueError, "2 hours of measured load; fees need one of each hour"):
+        with self.assertRaisesRegex(ValueError, "only 2 hours of measured load are available; pricing requires a value for each hour"):
             fees("S1", station(EVENING, outputPowerPerStationAvg=[1.0, 2.0]))
         with self.assertRaisesRegex(ValueError, "the tariff has no ElectricFee"):
             fees("S1", station(EVENING, car_price={"feeNo": [None] * 48}))

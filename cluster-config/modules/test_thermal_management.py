@@ -43,13 +43,13 @@ class ThermalManagementTest(unittest.TestCase):
         self.assertEqual([0.45] * 24, level(cool("S1", module_input)))
 
     def test_too_little_data_is_an_error_in_words(self) -> None:
-        with self.assertRaisesRegex(ValueError, "5 hours of measured load and 24 of forecast; a plan needs 24 of each"):
+        with self.assertRaisesRegex(ValueError, "5 hours of measured load and 24 of forecast are available; a plan requires 24 of each"):
             cool("S1", station([1.0] * 24, outputPowerPerStationAvg=[1.0] * 5))
-        with self.assertRaisesRegex(ValueError, "no host has told of its power modules"):
+        with self.assertRaisesRegex(ValueError, "no host has reported its power modules"):
             cool("S1", station([1.0] * 24, device_host_dcdc=[]))
 
     def test_a_host_that_cannot_keep_its_limit_is_refused(self) -> None:
-        with self.assertRaisesRegex(ValueError, "at full load and speed a host has 60 degrees; limitC must be 5 above that"):
+        with self.assertRaisesRegex(ValueError, "a host reaches 60 degrees at full load and fan speed; limitC must be at least 5 degrees higher"):
             Settings(airC=40)
 
 

@@ -44,7 +44,7 @@ class Settings:
 
     def __post_init__(self) -> None:
         if self.airC + self.fullLoadRiseC > self.boostUntilC:
-            raise ValueError(f"at full load and speed a host has {self.airC + self.fullLoadRiseC:g} degrees; limitC must be 5 above that")
+            raise ValueError(f"a host reaches {self.airC + self.fullLoadRiseC:g} degrees at full load and fan speed; limitC must be at least 5 degrees higher")
 
     @property
     def boostAtC(self) -> float:
@@ -64,9 +64,9 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     by_gun = (sum(kw or 0.0 for kw in row) for row in module_input.get("outputPowerPerGunAvg") or [])
     past = [kw or 0.0 for kw in module_input.get("outputPowerPerStationAvg") or by_gun]
     if capacity == 0:
-        raise ValueError("no host has told of its power modules")
+        raise ValueError("no host has reported its power modules")
     if len(past) < HOURS or len(forecast) < HOURS:
-        raise ValueError(f"{len(past)} hours of measured load and {len(forecast)} of forecast; a plan needs {HOURS} of each")
+        raise ValueError(f"{len(past)} hours of measured load and {len(forecast)} of forecast are available; a plan requires {HOURS} of each")
 
     # Each host takes its modules' part of the station's load.
     usual = _help(past[-HOURS:], capacity, 0.15, settings)

@@ -33,7 +33,7 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
 
         return
         [
-            .. described.Where(topic => topic.Error.Code == ErrorCode.TopicAuthorizationFailed).Select(topic => $"to see topic {topic.Name} (Describe)"),
+            .. described.Where(topic => topic.Error.Code == ErrorCode.TopicAuthorizationFailed).Select(topic => $"to describe topic {topic.Name} (Describe)"),
             .. described.Where(topic => Lacks(topic, AclOperation.Write)).Select(topic => $"to write to topic {topic.Name} (Write)"),
             .. described.Where(topic => isRead && Lacks(topic, AclOperation.Read)).Select(topic => $"to read topic {topic.Name} (Read)"),
         ];
@@ -54,7 +54,7 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
         }
         catch (KafkaException failed)
         {
-            throw new BrokerUnavailableException($"asking for group {group} failed: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot describe consumer group {group}: {failed.Error.Reason}", failed);
         }
     }
 

@@ -47,7 +47,7 @@ internal static class BrokerCheck
     public static async Task RequireOpenAsync(string bootstrapServers, CancellationToken cancellation = default, string? remedy = null)
     {
         var addresses = Addresses(bootstrapServers)
-            ?? throw new BrokerUnavailableException($"{bootstrapServers}: brokers are named as HOST:PORT, several joined by commas");
+            ?? throw new BrokerUnavailableException($"Invalid broker list \"{bootstrapServers}\". Use HOST:PORT, and separate several brokers with commas.");
         var found = await Task.WhenAll(addresses.Select(address => ProbeAsync(address.Host, address.Port, cancellation))).ConfigureAwait(false);
         if (found.Any(one => one.Answer == BrokerProbeResult.Open)) return;
         // What one of several says is worth more than that others are away.
@@ -74,15 +74,15 @@ internal static class BrokerCheck
     /// <summary>The line for people.</summary>
     public static string Describe(string address, BrokerProbeResult answer, string detail = "", string? remedy = null) => answer switch
     {
-        BrokerProbeResult.RequiresTls when remedy is not null => $"the broker at {address} asks for TLS: {remedy}",
-        BrokerProbeResult.RequiresSasl when remedy is not null => $"the broker at {address} asks for a login (SASL): {remedy}",
-        BrokerProbeResult.Open => $"the broker at {address} answers",
-        BrokerProbeResult.RequiresTls => $"the broker at {address} asks for TLS, which this command does not speak: name a listener without it (PLAINTEXT)",
+        BrokerProbeResult.RequiresTls when remedy is not null => $"The broker at {address} requires TLS: {remedy}",
+        BrokerProbeResult.RequiresSasl when remedy is not null => $"The broker at {address} requires SASL authentication: {remedy}",
+        BrokerProbeResult.Open => $"The broker at {address} is reachable.",
+        BrokerProbeResult.RequiresTls => $"The broker at {address} requires TLS, which this command does not support. Use a PLAINTEXT listener.",
         BrokerProbeResult.RequiresSasl =>
-            $"the broker at {address} asks for a login (SASL), which this command does not have: name a listener without it (PLAINTEXT)",
-        BrokerProbeResult.Silent => $"no broker answers at {address}: the connection is taken, and then nothing comes",
-        BrokerProbeResult.Other => $"no broker answers at {address}: what listens there is no Kafka",
-        _ => $"no broker answers at {address}: {detail}",
+            $"The broker at {address} requires SASL authentication, which this command does not support. Use a PLAINTEXT listener.",
+        BrokerProbeResult.Silent => $"Cannot reach a broker at {address}: the server accepts the connection but does not respond.",
+        BrokerProbeResult.Other => $"Cannot reach a broker at {address}: the server is not a Kafka broker.",
+        _ => $"Cannot reach a broker at {address}: {detail}",
     };
 
     private static async Task<(BrokerProbeResult Answer, string Detail)> ProbeAsync(string host, int port, CancellationToken cancellation)
@@ -107,14 +107,14 @@ internal static class BrokerCheck
         {
             return (BrokerProbeResult.Unreachable, refused.SocketErrorCode switch
             {
-                SocketError.ConnectionRefused => "the connection is refused",
-                SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"the host {host} is not known",
+                SocketError.ConnectionRefused => "the connection was refused.",
+                SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"the host name {host} cannot be resolved.",
                 _ => refused.Message,
             });
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return (BrokerProbeResult.Unreachable, $"no connection within {StepLimit.TotalSeconds:0} s");
+            return (BrokerProbeResult.Unreachable, $"the connection timed out after {StepLimit.TotalSeconds:0} s.");
         }
 
         try

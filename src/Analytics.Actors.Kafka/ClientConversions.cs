@@ -61,7 +61,7 @@ internal static class MetadataPrefetch
     public static IReadOnlyList<string> Refresh(Handle client, TimeSpan limit, ClientLogger logger)
     {
         var (topics, reason) = NativeClient.FetchMetadata(KafkaNative.ClientOf(client).DangerousGetHandle(), limit);
-        if (reason.Length > 0) logger.Information($"the leaders of topics are not known yet: {reason}");
+        if (reason.Length > 0) logger.Information($"The partition leaders are not known yet: {reason}");
         return topics;
     }
 }

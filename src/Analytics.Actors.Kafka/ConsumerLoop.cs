@@ -49,7 +49,7 @@ internal sealed class ConsumerLoop
         {
             if (ended)
             {
-                done.TrySetException(new ObjectDisposedException(logger.Client, $"Too late for {what}: the consumer has stopped."));
+                done.TrySetException(new ObjectDisposedException(logger.Client, $"Cannot {what}: the consumer has stopped."));
                 return;
             }
 
@@ -60,7 +60,7 @@ internal sealed class ConsumerLoop
             }
             catch (Exception failure)
             {
-                logger.Error($"{what} failed: {failure.Message}");
+                logger.Error($"Cannot {what}: {failure.Message}");
                 done.SetException(failure);
             }
         });
@@ -98,7 +98,7 @@ internal sealed class ConsumerLoop
         catch (Exception unexpected)
         {
             failure = unexpected;
-            logger.Error($"the consumer has stopped: {unexpected.Message}");
+            logger.Error($"The consumer has stopped: {unexpected.Message}");
         }
 
         ended = true;

@@ -75,7 +75,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     public Task Assign(TopicPartition partition, long offset, IRecordSink? taker = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
-        return loop.Post($"assigning {partition} at {offset}", () =>
+        return loop.Post($"assign {partition} at offset {offset}", () =>
         {
             Remove(partition);
             // Only then does reading begin at once; see there.
@@ -87,12 +87,12 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     }
 
     /// <summary>Delays subsequent commands until the task completes or the limit expires. The poll thread then executes them together.</summary>
-    public Task HoldCommands(Task until, TimeSpan limit) => loop.Post("gathering orders", () => until.Wait(limit));
+    public Task HoldCommands(Task until, TimeSpan limit) => loop.Post("batch consumer commands", () => until.Wait(limit));
 
-    public Task Unassign(TopicPartition partition) => loop.Post($"unassigning {partition}", () => Remove(partition));
+    public Task Unassign(TopicPartition partition) => loop.Post($"unassign {partition}", () => Remove(partition));
 
     /// <summary>Stops delivery; what the client had fetched is fetched again later. A partition not assigned is passed over.</summary>
-    public Task Pause(TopicPartition partition) => loop.Post($"pausing {partition}", () =>
+    public Task Pause(TopicPartition partition) => loop.Post($"pause {partition}", () =>
     {
         if (!assigned.TryGetValue(partition, out var state) || state.Paused) return;
         // The client's own pause would do, but when all partitions of a broker are paused its thread sleeps for up to a
@@ -102,7 +102,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     });
 
     /// <summary>Delivery goes on after the last record delivered.</summary>
-    public Task Resume(TopicPartition partition) => loop.Post($"resuming {partition}", () =>
+    public Task Resume(TopicPartition partition) => loop.Post($"resume {partition}", () =>
     {
         if (!assigned.TryGetValue(partition, out var state) || !state.Paused) return;
         Begin(state);
@@ -115,7 +115,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     public Task<long?> GetHighWatermark(TopicPartition partition)
     {
         long? high = null;
-        return loop.Post($"reading the watermark of {partition}", () =>
+        return loop.Post($"read the high watermark of {partition}", () =>
         {
             if (assigned.ContainsKey(partition) && consumer.KnownHighWatermark(partition) is { } end) high = end;
         }).ContinueWith(_ => high, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
@@ -127,7 +127,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     // the client of which leader the position is: only then does that notice by itself when the log loses its end later.
     private void Begin(AssignedPartition reading, bool isRecordBeforeGone = false)
     {
-        if (beginning.Count == 0) _ = loop.Post("assigning partitions", BeginAll);
+        if (beginning.Count == 0) _ = loop.Post("assign partitions", BeginAll);
         beginning[reading.Partition] = Math.Max(0, reading.Next!.Value - (isRecordBeforeGone ? 0 : 1));
     }
 
@@ -152,7 +152,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private void ReportOutOfRange(AssignedPartition reading, string why)
     {
         Remove(reading.Partition);
-        logger.Warning($"position {reading.Next} of {reading.Partition} {why}");
+        logger.Warning($"Offset {reading.Next} of {reading.Partition} is out of range: {why}");
         reading.Sink.OnOutOfRange(reading.Partition, reading.Next!.Value);
     }
 
@@ -181,7 +181,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     }
 
     void IConsumerLoopOwner.OnReplaced(AssignedPartition reading) =>
-        ReportOutOfRange(reading, "is outside its log, which has lost its end and has grown again");
+        ReportOutOfRange(reading, "the log was truncated and has grown again.");
 
     void IConsumerLoopOwner.OnConsumeError(TopicPartition partition, long offset, Error error)
     {
@@ -190,7 +190,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
             if (!state.IsAt(offset))
             {
                 // Told late, it may have stopped the reading that has begun since: that goes on from where it stands.
-                _ = loop.Post($"taking {partition} up again", () =>
+                _ = loop.Post($"reassign {partition}", () =>
                 {
                     if (!ReferenceEquals(assigned.GetValueOrDefault(partition), state) || state.Paused) return;
                     End(partition);
@@ -199,7 +199,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
                 return;
             }
 
-            ReportOutOfRange(state, $"is outside its log: {error.Reason}");
+            ReportOutOfRange(state, error.Reason);
             return;
         }
 
@@ -219,7 +219,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         while (recreation.TryTake(out var topic))
         {
             foreach (var state in assigned.Values.Where(state => state.Partition.Topic == topic).ToList())
-                ReportOutOfRange(state, "is one of a log that was deleted: the topic was made anew");
+                ReportOutOfRange(state, "the topic was deleted and re-created.");
         }
     }
 }

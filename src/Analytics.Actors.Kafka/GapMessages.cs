@@ -10,14 +10,14 @@ internal static class GapMessages
 
     public static string Explain(GapReason reason, LogRange log) => reason switch
     {
-        GapReason.Trimmed => $"trimmed: the log begins at {log.Low}",
-        GapReason.Recreated => $"recreated: another record stands where the last one read was; the log holds {log}",
-        GapReason.BeyondEnd => $"beyond the end: the log ended before that, and holds {log}",
-        _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "an operator gives the reason"),
+        GapReason.Trimmed => $"trimmed: the log starts at offset {log.Low}",
+        GapReason.Recreated => $"recreated: the last consumed offset holds a different record; the log has offsets {log}",
+        GapReason.BeyondEnd => $"beyond the end: the stored offset is past the end of the log, which has offsets {log}",
+        _ => throw new ArgumentOutOfRangeException(nameof(reason), reason, "This gap reason has no standard explanation."),
     };
 
     /// <summary>Explains why a topic keyed by station is not read when its partition count differs from the shard count.</summary>
     public static string PartitionMismatch(string topic, int shards, int partitions) =>
-        $"topic {topic} has {partitions} partitions, and {shards} are pinned: a station belongs to one of {shards} for good. Make the topic with {shards} "
-            + $"partitions again; what was written beyond them is not read";
+        $"Topic {topic} has {partitions} partitions, but a topic keyed by station must have one partition per shard ({shards}). Re-create the topic "
+            + $"with {shards} partitions. Records in additional partitions are not consumed.";
 }

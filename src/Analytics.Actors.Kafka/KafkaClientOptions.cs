@@ -76,11 +76,11 @@ internal sealed record KafkaClientOptions
     {
         var problems = new List<string>();
         if (string.IsNullOrWhiteSpace(BootstrapServers))
-            problems.Add("kafka.bootstrapServers is empty: name at least one broker as host:port");
+            problems.Add("kafka.bootstrapServers is empty: specify at least one broker as host:port");
         if (MaxRecordBytes is < 1024 or > RecordBytesLimit)
-            problems.Add($"kafka.maxRecordBytes is {MaxRecordBytes}: must be 1024 to {RecordBytesLimit}");
+            problems.Add($"kafka.maxRecordBytes is {MaxRecordBytes}: must be from 1024 to {RecordBytesLimit}");
         if (ConsumerQueueKilobytesMax is < 64 or > 2_097_151)
-            problems.Add($"kafka.consumerQueueKilobytesMax is {ConsumerQueueKilobytesMax}: must be 64 to 2097151");
+            problems.Add($"kafka.consumerQueueKilobytesMax is {ConsumerQueueKilobytesMax}: must be from 64 to 2097151");
 
         Refuse(problems, "common", Common, ReservedCommon.Concat(ReservedConsumer).Concat(ReservedProducer));
         Refuse(problems, "consumer", Consumer, ReservedCommon.Concat(ReservedConsumer));
@@ -98,7 +98,7 @@ internal sealed record KafkaClientOptions
             {
                 if (!given.TryGetValue(name, out var value)) continue;
                 if (option.Value is not null && string.Equals(value, option.Value, StringComparison.OrdinalIgnoreCase)) continue;
-                var right = option.Value is null ? "leave it out" : $"leave it out (it is always {option.Value})";
+                var right = option.Value is null ? "remove the option" : $"remove the option (it is always {option.Value})";
                 problems.Add($"kafka.{section}.{name} is {value}: {option.Why}; {right}");
             }
         }
@@ -109,31 +109,31 @@ internal sealed record KafkaClientOptions
 
     private static readonly ReservedOption[] ReservedCommon =
     [
-        new(["bootstrap.servers", "metadata.broker.list"], null, "the brokers are named by kafka.bootstrapServers"),
-        new(["client.id"], null, "the client id is kafka.clientId and the client's role"),
+        new(["bootstrap.servers", "metadata.broker.list"], null, "the brokers are set by kafka.bootstrapServers"),
+        new(["client.id"], null, "the client id is derived from kafka.clientId and the client's role"),
     ];
 
     private static readonly ReservedOption[] ReservedConsumer =
     [
-        new(["group.id"], null, "groups are named after the cluster's group"),
-        new(["enable.auto.commit", "auto.commit.enable"], "false", "offsets are committed only after their records are done"),
-        new(["enable.auto.offset.store"], "false", "offsets are committed only after their records are done"),
-        new(["auto.offset.reset"], "error", "a position never jumps silently; see outOfRange of a topic"),
-        new(["partition.assignment.strategy"], "cooperative-sticky", "a rebalance must not stop the partitions that stay"),
+        new(["group.id"], null, "consumer group names are derived from the cluster's group"),
+        new(["enable.auto.commit", "auto.commit.enable"], "false", "offsets are committed only after their records are processed"),
+        new(["enable.auto.offset.store"], "false", "offsets are committed only after their records are processed"),
+        new(["auto.offset.reset"], "error", "offsets are never reset silently (see the topic setting outOfRange)"),
+        new(["partition.assignment.strategy"], "cooperative-sticky", "a rebalance must not interrupt partitions that do not move"),
         new(["group.protocol"], "classic", "ownership relies on the classic protocol's revocation order"),
-        new(["enable.partition.eof"], "false", "the end of a partition is no event here"),
+        new(["enable.partition.eof"], "false", "end-of-partition events are not used"),
         new(["queued.max.messages.kbytes"], null, "the client queue is bounded by kafka.consumerQueueKilobytesMax"),
     ];
 
     private static readonly ReservedOption[] ReservedProducer =
     [
-        new(["acks", "request.required.acks"], "all", "an acknowledged record must survive its leader"),
-        new(["enable.idempotence"], "false", "each producer of the system is made as it has to be"),
-        new(["enable.gapless.guarantee"], null, "each producer of the system is made as it has to be"),
-        new(["transactional.id"], null, "nothing here is sent in Kafka transactions"),
-        new(["message.timeout.ms", "delivery.timeout.ms"], "0", "a message is given up by its sender, never by a timer"),
-        new(["message.max.bytes"], null, "the largest record is kafka.maxRecordBytes"),
-        new(["retries", "message.send.max.retries"], "2147483647", "a message is given up by its sender, never by a count"),
+        new(["acks", "request.required.acks"], "all", "an acknowledged record must survive a leader failure"),
+        new(["enable.idempotence"], "false", "the node configures idempotence for each producer"),
+        new(["enable.gapless.guarantee"], null, "the node configures the gapless guarantee for each producer"),
+        new(["transactional.id"], null, "Kafka transactions are not used"),
+        new(["message.timeout.ms", "delivery.timeout.ms"], "0", "the producer must not drop a record after a timeout"),
+        new(["message.max.bytes"], null, "the maximum record size is set by kafka.maxRecordBytes"),
+        new(["retries", "message.send.max.retries"], "2147483647", "the producer must not drop a record after a number of retries"),
     ];
 
     internal Dictionary<string, string> ForConsumer(string role, string group)

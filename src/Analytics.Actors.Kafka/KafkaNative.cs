@@ -32,7 +32,7 @@ internal static unsafe partial class KafkaNative
     internal static SafeHandle ClientOf(Handle handle) =>
         typeof(Handle).GetProperty("LibrdkafkaHandle", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(handle) as SafeHandle
         ?? throw new NotSupportedException(
-            $"Confluent.Kafka {typeof(Handle).Assembly.GetName().Version} has no Handle.LibrdkafkaHandle any more, behind which the native client is.");
+            $"Confluent.Kafka {typeof(Handle).Assembly.GetName().Version} is not supported: the property Handle.LibrdkafkaHandle is missing.");
 
     /// <summary>
     /// To be called before the first client is made; calling it again does nothing. Throws <see cref="DllNotFoundException"/> where no
@@ -59,9 +59,9 @@ internal static unsafe partial class KafkaNative
     {
         if (Named is { } file)
         {
-            if (!NativeLibrary.TryLoad(file, out var named)) throw new DllNotFoundException($"{FileVariable} is {file}: it cannot be loaded as a library.");
+            if (!NativeLibrary.TryLoad(file, out var named)) throw new DllNotFoundException($"Cannot load the library {file} set by {FileVariable}.");
             if (Library.Version < OldestVersion)
-                throw new DllNotFoundException($"{FileVariable} is {file}: it is librdkafka {Library.VersionString}, and 2.4 or newer is needed.");
+                throw new DllNotFoundException($"The library {file} set by {FileVariable} is librdkafka {Library.VersionString}. Use version 2.4 or later.");
             return named;
         }
 
@@ -73,7 +73,7 @@ internal static unsafe partial class KafkaNative
         }
 
         throw new DllNotFoundException(
-            $"The Kafka client's native library cannot be loaded on this system ({RuntimeInformation.RuntimeIdentifier}); {FileVariable} may name one.");
+            $"Cannot load librdkafka on this system ({RuntimeInformation.RuntimeIdentifier}). Set {FileVariable} to the path of a compatible build.");
     }
 
     // A client, and what it is told when it is made.

@@ -35,11 +35,12 @@ internal static class LogReader
     {
         try
         {
-            return consumer.Consume(SilenceMax) ?? throw new BrokerUnavailableException($"nothing came of {partition} for {SilenceMax.TotalSeconds:0} s");
+            return consumer.Consume(SilenceMax)
+                ?? throw new BrokerUnavailableException($"Cannot read {partition}: no records were received for {SilenceMax.TotalSeconds:0} s.");
         }
         catch (ConsumeException failed)
         {
-            throw new BrokerUnavailableException($"{partition} cannot be read: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot read {partition}: {failed.Error.Reason}", failed);
         }
     }
 }

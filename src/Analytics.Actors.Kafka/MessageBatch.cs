@@ -40,7 +40,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     {
         if (rd_kafka_version() != Confluent.Kafka.Library.Version)
             throw new NotSupportedException(
-                $"Confluent.Kafka has loaded another librdkafka ({Confluent.Kafka.Library.VersionString}) than ours (0x{rd_kafka_version():x8}).");
+                $"Two librdkafka versions are loaded: {Confluent.Kafka.Library.VersionString} by Confluent.Kafka and 0x{rd_kafka_version():x8} by the node.");
         client = KafkaNative.ClientOf(handle).DangerousGetHandle();
         queue = rd_kafka_queue_get_consumer(client);
         messages = (Message**)NativeMemory.Alloc(MessagesMax, (nuint)sizeof(Message*));

@@ -25,7 +25,7 @@ internal static unsafe class NativeClient
             if (key.StartsWith(ManagedPrefix, StringComparison.Ordinal)) continue;
             if (rd_kafka_conf_set(configuration, key, value, text, TextBytes) == ConfigurationOk) continue;
             rd_kafka_conf_destroy(configuration);
-            throw new InvalidOperationException($"librdkafka refuses {key}={value}: {Text((IntPtr)text)}");
+            throw new InvalidOperationException($"librdkafka rejects the option {key}={value}: {Text((IntPtr)text)}");
         }
 
         rd_kafka_conf_set_opaque(configuration, GCHandle.ToIntPtr(logger));
@@ -34,7 +34,7 @@ internal static unsafe class NativeClient
         var client = rd_kafka_new(Producer, configuration, text, TextBytes);
         if (client != IntPtr.Zero) return client;
         rd_kafka_conf_destroy(configuration);
-        throw new InvalidOperationException($"The Kafka client cannot start: {Text((IntPtr)text)}");
+        throw new InvalidOperationException($"Cannot start the Kafka client: {Text((IntPtr)text)}");
     }
 
     public static string Text(IntPtr utf8) => Marshal.PtrToStringUTF8(utf8) ?? "";

@@ -120,7 +120,7 @@ internal sealed unsafe class NativeProducer : IDisposable
         using var used = Use();
         var error = rd_kafka_metadata(client.Pointer, 0, TopicOf(topic), out var found, (int)limit.TotalMilliseconds);
         if (error == 0) rd_kafka_metadata_destroy(found);
-        else logger.Information($"the leaders of {topic} are not known yet: {NativeClient.ErrorText(error)}");
+        else logger.Information($"The partition leaders of topic {topic} are not known yet: {NativeClient.ErrorText(error)}");
     }
 
     /// <summary>Returns the client's fatal error, or <see cref="ErrorCode.NoError"/> if there is none.</summary>
@@ -164,7 +164,7 @@ internal sealed unsafe class NativeProducer : IDisposable
         if (topics.TryGetValue(name, out var known)) return known;
         // The client gives the same one again, and counts how often.
         var topic = rd_kafka_topic_new(client.Pointer, name, IntPtr.Zero);
-        if (topic == IntPtr.Zero) throw new ArgumentException($"{name} is no name of a topic.", nameof(name));
+        if (topic == IntPtr.Zero) throw new ArgumentException($"\"{name}\" is not a valid topic name.", nameof(name));
         if (topics.TryAdd(name, topic)) return topic;
         rd_kafka_topic_destroy(topic);
         return topics[name];
@@ -216,7 +216,7 @@ internal sealed unsafe class NativeProducer : IDisposable
                 }
                 catch (Exception failure)
                 {
-                    logger.Error($"what follows a send failed: {failure}");
+                    logger.Error($"The delivery report handler failed: {failure}");
                 }
 
                 Interlocked.Decrement(ref inFlight);
@@ -236,7 +236,7 @@ internal sealed unsafe class NativeProducer : IDisposable
 
         var reason = stackalloc byte[512];
         code = (ErrorCode)rd_kafka_fatal_error(client.Pointer, reason, 512);
-        logger.Warning($"the producer has ended: {code}: {NativeClient.Text((IntPtr)reason)}");
+        logger.Warning($"The producer stopped after a fatal error ({code}): {NativeClient.Text((IntPtr)reason)}");
         // The client itself reports only what a broker's thread comes across.
         _ = rd_kafka_purge(client.Pointer, PurgeAll);
     }

@@ -74,7 +74,7 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
             while (true)
             {
                 var record = reader.Consume(timeout)
-                    ?? throw new KafkaException(new Error(ErrorCode.Local_TimedOut, $"{partition} could not be read for a lookup by time"));
+                    ?? throw new KafkaException(new Error(ErrorCode.Local_TimedOut, $"Timed out while reading {partition} to find an offset by timestamp."));
                 if (record.IsPartitionEOF || record.Offset.Value >= to) return null;
                 if (record.Message.Timestamp.UnixTimestampMs >= timestampMs) return record.Offset.Value;
                 if (record.Offset.Value == to - 1) return null;
@@ -107,15 +107,15 @@ internal sealed class StartLookup(OffsetLookup lookup, ClientLogger logger)
             case StartKind.Timestamp:
                 return lookup.ForTime(consumer, partition, start.TimestampMs);
             case StartKind.Group:
-                var group = start.Group ?? throw new ArgumentException("A start by group names the group.", nameof(start));
+                var group = start.Group ?? throw new ArgumentException("A start position of kind Group requires a group name.", nameof(start));
                 if (!groups.TryGetValue(group, out var taken)) groups[group] = taken = lookup.Committed(group, all);
                 if (taken.TryGetValue(partition, out var offset)) return offset;
                 var low = lookup.Range(consumer, partition).Low;
                 logger.Warning(
-                    $"group {group} has no committed offset for {partition} to take over: starting at its first record, {low}, so that nothing is skipped");
+                    $"Consumer group {group} has no committed offset for {partition}. Starting at the earliest offset, {low}, so that no record is skipped.");
                 return low;
             default:
-                throw new ArgumentOutOfRangeException(nameof(start), start.Kind, "no such start");
+                throw new ArgumentOutOfRangeException(nameof(start), start.Kind, "Unknown kind of start position.");
         }
     }
 }

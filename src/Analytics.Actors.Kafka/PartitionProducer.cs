@@ -129,8 +129,8 @@ internal sealed class PartitionProducer : IDisposable
             _ => SendResult.Retriable,
         };
         var reason = code == ErrorCode.Local_UnknownPartition
-            ? "the topic has no such partition: it is deleted, or was made anew with fewer partitions; then add the others (kafka-topics.sh --alter "
-                + "--partitions)"
+            ? "the partition does not exist. The topic was deleted, or was re-created with fewer partitions. Add the missing partitions with "
+                + "\"kafka-topics.sh --alter --partitions\""
             : $"{code}: {NativeClient.ErrorText((int)code)}";
         return new SendOutcome(result, -1, reason)
         {

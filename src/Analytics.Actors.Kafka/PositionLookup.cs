@@ -67,7 +67,7 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>The group's committed offsets; partitions without one are left out.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
-        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("asking for committed offsets", () => lookup.Committed(reader, partitions));
+        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the committed offsets", () => lookup.Committed(reader, partitions));
 
     /// <summary>
     /// Ranges of logs, and the records at the offsets given, if the logs hold them. Questions that wait for one under way are
@@ -78,7 +78,7 @@ internal sealed class PositionLookup : IDisposable
         if (records.Count == 0) return new Dictionary<TopicPartition, PartitionLogInfo>();
         var mine = new RangeRequest(records);
         lock (readings) readings.Add(mine);
-        await QueryAsync("asking for the logs' ranges", () =>
+        await QueryAsync("fetch the start and end offsets", () =>
         {
             // Whoever came first has asked for those behind it.
             mine.Facts ??= ReadTogether(mine);
@@ -89,11 +89,11 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>Where these logs end; those whose broker does not tell are left out.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(IReadOnlyList<TopicPartition> partitions) =>
-        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("asking for the logs' ends", () => Offsets(partitions, EndOffset));
+        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the end offsets", () => Offsets(partitions, EndOffset));
 
     /// <summary>The offset of a place that a person names: an end of the log, a time, another group's.</summary>
     public Task<long> FindAsync(TopicPartition partition, StartPosition place) =>
-        QueryAsync($"asking for an offset of {partition}", () => new StartLookup(lookup, logger).Find(reader, partition, place, [partition]));
+        QueryAsync($"look up an offset of {partition}", () => new StartLookup(lookup, logger).Find(reader, partition, place, [partition]));
 
     /// <summary>
     /// The same where the log's range has just been asked for: its ends need no further question, and a node that is given a
@@ -111,7 +111,7 @@ internal sealed class PositionLookup : IDisposable
     {
         lock (readings)
         {
-            return counting ??= QueryAsync<IReadOnlyDictionary<string, int>>("asking for the topics", () =>
+            return counting ??= QueryAsync<IReadOnlyDictionary<string, int>>("list the topics", () =>
             {
                 // Whoever comes from here on may want to know what changes meanwhile.
                 lock (readings) counting = null;
@@ -125,7 +125,7 @@ internal sealed class PositionLookup : IDisposable
     /// it as long as the group has no members.
     /// </summary>
     /// <param name="note">Stands beside the offsets.</param>
-    public Task CommitAsync(IReadOnlyCollection<PartitionOffset> positions, string note) => QueryAsync("committing positions", () =>
+    public Task CommitAsync(IReadOnlyCollection<PartitionOffset> positions, string note) => QueryAsync("commit offsets", () =>
     {
         try
         {
@@ -142,7 +142,7 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>Returns the metadata strings of the group's committed offsets for these partitions.</summary>
     public Task<IReadOnlyCollection<string>> OffsetMetadataAsync(IReadOnlyCollection<TopicPartition> partitions) =>
-        QueryAsync("asking for the group's notes", () => OffsetMetadata.Read(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), partitions, timeout));
+        QueryAsync("fetch the offset metadata", () => OffsetMetadata.Read(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), partitions, timeout));
 
     /// <summary>
     /// The ids of topics by name; empty where brokers have none (before Kafka 2.8). A topic of which nothing is known at the moment is left
@@ -240,7 +240,7 @@ internal sealed class PositionLookup : IDisposable
             }
             catch (KafkaException failed)
             {
-                logger.Warning($"broker {leader} does not tell the ranges of {partitions.Count} logs yet: {failed.Error.Reason}");
+                logger.Warning($"Cannot fetch the start and end offsets of {partitions.Count} partitions from broker {leader} yet: {failed.Error.Reason}");
             }
         }
 
@@ -312,7 +312,7 @@ internal sealed class PositionLookup : IDisposable
     // An embedded broker has no ids, and leaves questions by name without an answer until the time for them is over.
     private async Task<bool> IsEmbeddedAsync() =>
         isEmbedded ??= await QueryAsync(
-            "asking for the cluster", () => MockCluster.IsMock(reader.Handle, timeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut))
+            "fetch the cluster metadata", () => MockCluster.IsMock(reader.Handle, timeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut))
         .ConfigureAwait(false);
 
     // What is forbidden is noted on the way.
@@ -330,7 +330,7 @@ internal sealed class PositionLookup : IDisposable
         }
         catch (KafkaException failed)
         {
-            throw new BrokerUnavailableException($"asking for topics by name failed: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot describe the topics: {failed.Error.Reason}", failed);
         }
 
         foreach (var topic in described)
@@ -360,7 +360,7 @@ internal sealed class PositionLookup : IDisposable
         }
         catch (KafkaException failed)
         {
-            throw new BrokerUnavailableException($"{what} failed: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot {what}: {failed.Error.Reason}", failed);
         }
         finally
         {

@@ -44,8 +44,8 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
         var forbidden = await admin.ForbiddenAsync(topics).ConfigureAwait(false);
         if (forbidden.Count > 0)
             throw new BrokerUnavailableException(
-                $"the brokers at {options.BootstrapServers} forbid this "
-                    + $"user {forbidden[0]}{(forbidden.Count > 1 ? $", and {forbidden.Count - 1} other things" : "")}");
+                $"The brokers at {options.BootstrapServers} do not authorize this user {forbidden[0]}. "
+                    + (forbidden.Count > 1 ? $"Add the missing ACLs ({forbidden.Count - 1} more operations are denied)." : "Add the missing ACL."));
         foreach (var group in names)
         {
             groups.Add(group);
@@ -71,7 +71,7 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
         }
         catch (Exception failed) when (failed is TopicException or BrokerUnavailableException)
         {
-            left($"{failed.Message} These topics may have stayed: {string.Join(", ", created)}");
+            left($"These temporary topics may not have been deleted: {string.Join(", ", created)}. Cause: {failed.Message}");
         }
         finally
         {

@@ -55,7 +55,7 @@ internal sealed class TopicAdmin : IDisposable
     }
 
     /// <summary>Number of partitions; null where there is no such topic.</summary>
-    public Task<int?> GetPartitionCountAsync(string topic) => QueryAsync($"asking for topic {topic}", () => PartitionCount(topic));
+    public Task<int?> GetPartitionCountAsync(string topic) => QueryAsync($"fetch the metadata of topic {topic}", () => PartitionCount(topic));
 
     /// <summary>
     /// Makes sure that a topic is there with that many partitions; creates it where it is missing and the broker allows it.
@@ -85,14 +85,14 @@ internal sealed class TopicAdmin : IDisposable
             while (count is null && waited.Elapsed < VisibleWithin);
             if (count is null)
                 throw new TopicException(
-                    $"Topic {topic} was {(created ? "created" : "said to be there")} but does not appear within {VisibleWithin.TotalSeconds:0} s.");
+                    $"Topic {topic} {(created ? "was created" : "already exists")} but is not in the broker metadata after {VisibleWithin.TotalSeconds:0} s.");
         }
 
         if (count != partitions)
         {
             throw new TopicException(
-                $"Topic {topic} has {count} partitions, but {partitions} are needed. Create it with {partitions} partitions" +
-                (created ? "; somebody else was quicker." : ", or use another name."));
+                $"Topic {topic} has {count} partitions, but {partitions} are required. Re-create it with {partitions} partitions" +
+                (created ? ". Another client created it first." : ", or use another name."));
         }
 
         var led = Stopwatch.StartNew();
@@ -134,7 +134,7 @@ internal sealed class TopicAdmin : IDisposable
         for (var left = await ExistingAsync(topics).ConfigureAwait(false); left.Count > 0; left = await ExistingAsync(topics).ConfigureAwait(false))
         {
             if (waited.Elapsed > DeleteTimeout)
-                throw new TopicException($"Topic {left.First()} was deleted but is still there after {DeleteTimeout.TotalSeconds:0} s.");
+                throw new TopicException($"Topic {left.First()} still exists {DeleteTimeout.TotalSeconds:0} s after it was deleted.");
             await changes.DeleteAsync(left).ConfigureAwait(false);
             await Task.Delay(VisibleRetry, cancellation).ConfigureAwait(false);
         }
@@ -173,20 +173,21 @@ internal sealed class TopicAdmin : IDisposable
             throw new BrokerUnavailableException(ForbidsGroup("Read"), failed);
         }
 
-        string ForbidsGroup(string right) => $"the brokers at {options.BootstrapServers} forbid this user to be in group {group} ({right})";
+        string ForbidsGroup(string right) =>
+            $"The brokers at {options.BootstrapServers} do not authorize this user to use consumer group {group} ({right}). Add the missing ACL.";
     }
 
     /// <summary>What a partition's log holds now.</summary>
     public Task<LogRange> QueryOffsetsAsync(TopicPartition partition) =>
-        QueryAsync($"asking for the offsets of {partition}", () => lookup.Range(reader, partition));
+        QueryAsync($"fetch the offsets of {partition}", () => lookup.Range(reader, partition));
 
     /// <summary>A group's committed offsets; partitions without one are left out.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetCommittedAsync(string group, IReadOnlyList<TopicPartition> partitions) =>
-        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>($"asking for the offsets of group {group}", () => lookup.Committed(group, partitions));
+        QueryAsync<IReadOnlyDictionary<TopicPartition, long>>($"fetch the offsets of consumer group {group}", () => lookup.Committed(group, partitions));
 
     /// <summary>Sets a group's committed offsets; only while the group has no members, else brokers refuse it.</summary>
     public Task SetCommittedAsync(string group, IReadOnlyList<PartitionOffset> positions) =>
-        QueryAsync($"setting the offsets of group {group} (it must have no members)", () =>
+        QueryAsync($"set the offsets of consumer group {group} (the group must have no members)", () =>
         {
             using var member = lookup.NewReader(group);
             member.Commit(positions.Select(position => position.ToClient()));
@@ -210,30 +211,30 @@ internal sealed class TopicAdmin : IDisposable
     private async Task RequireVisibleAsync(string topic)
     {
         if ((await rights.OfTopicsAsync([topic], isRead: false).ConfigureAwait(false)).FirstOrDefault() is { } forbidden)
-            throw new TopicException($"Topic {topic} is there, but the brokers forbid this user {forbidden}.");
+            throw new TopicException($"Topic {topic} exists, but the brokers do not authorize this user {forbidden}. Add the missing ACL.");
     }
 
     // An embedded broker does not support CreateTopics. It auto-creates every topic that a client requests by name.
     private async Task<bool> AutoCreateAsync(string topic, int partitions)
     {
         await RequireAutoCreateAsync(topic, partitions).ConfigureAwait(false);
-        await QueryAsync($"asking for topic {topic}", () => admin.GetMetadata(topic, timeout)).ConfigureAwait(false);
+        await QueryAsync($"fetch the metadata of topic {topic}", () => admin.GetMetadata(topic, timeout)).ConfigureAwait(false);
         return true;
     }
 
     private async Task RequireAutoCreateAsync(string topic, int partitions)
     {
         // One that was told to be missing stays so.
-        var isDenied = await QueryAsync("asking for the topics",
+        var isDenied = await QueryAsync("list the topics",
             () => admin.GetMetadata(timeout).Topics.Exists(described => described.Topic == topic && described.Error.IsError)).ConfigureAwait(false);
         if (isDenied || partitions != MockCluster.DefaultPartitions)
-            throw new TopicException($"Topic {topic} is missing, and an embedded broker creates it only by its own command: topic {topic} {partitions}"
-                + (isDenied ? "" : $" (with {MockCluster.DefaultPartitions} partitions it makes it when asked)"));
+            throw new TopicException($"Topic {topic} does not exist. To create it, enter \"topic {topic} {partitions}\" in the embedded broker's console."
+                + (isDenied ? "" : $" The embedded broker auto-creates only topics with {MockCluster.DefaultPartitions} partitions."));
     }
 
     /// <summary>Whether the brokers are the embedded broker. It never answers requests that it does not implement.</summary>
     public Task<bool> IsEmbeddedAsync() =>
-        QueryAsync("asking for the cluster", () => MockCluster.IsMock(admin.Handle, timeout) ?? false);
+        QueryAsync("fetch the cluster metadata", () => MockCluster.IsMock(admin.Handle, timeout) ?? false);
 
     private async Task<T> QueryAsync<T>(string what, Func<T> question)
     {
@@ -244,16 +245,16 @@ internal sealed class TopicAdmin : IDisposable
         catch (TopicPartitionOffsetException failed)
         {
             var first = failed.Results.First(result => result.Error.IsError);
-            throw new BrokerUnavailableException($"{what} failed: {first.TopicPartition}: {first.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot {what}: {first.TopicPartition}: {first.Error.Reason}", failed);
         }
         catch (KafkaException failed)
         {
-            throw new BrokerUnavailableException($"{what} failed at {options.BootstrapServers}: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot {what} at {options.BootstrapServers}: {failed.Error.Reason}", failed);
         }
     }
 
     private Task<IReadOnlyCollection<string>> ExistingAsync(IReadOnlyCollection<string> topics) => QueryAsync<IReadOnlyCollection<string>>(
-        "asking for the topics",
+        "list the topics",
         () => [.. admin.GetMetadata(timeout).Topics.Where(described => described.Error.Code != ErrorCode.UnknownTopicOrPart)
             .Select(described => described.Topic).Intersect(topics)]);
 

@@ -46,12 +46,14 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
                 return await CreateAsync(topic, partitions, smaller, isTrial).ConfigureAwait(false);
             throw new TopicException(
                 error.Code is ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
-                    ? $"Topic {topic} is missing, and the brokers forbid this user to create it. Create it with {partitions} partitions, or allow Create on it."
-                    : $"Topic {topic} is missing and cannot be created: {error.Reason}. Create it with {partitions} partitions.", refused);
+                    ? $"Topic {topic} does not exist, and this user is not authorized to create it. Create it with {partitions} partitions, "
+                        + "or add an ACL that allows Create on the topic."
+                    : $"Topic {topic} does not exist and cannot be created automatically. Create it with {partitions} partitions. Cause: {error.Reason}",
+                    refused);
         }
         catch (KafkaException failed)
         {
-            throw new BrokerUnavailableException($"Topic {topic} is missing and could not be created: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Topic {topic} does not exist and cannot be created: {failed.Error.Reason}", failed);
         }
     }
 
@@ -116,11 +118,11 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
         catch (DeleteTopicsException refused) when (refused.Results.Count > 0)
         {
             if (refused.Results.Find(result => result.Error.IsError && result.Error.Code != ErrorCode.UnknownTopicOrPart) is not { } first) return;
-            throw new TopicException($"Topic {first.Topic} cannot be deleted: {first.Error.Reason}.", refused);
+            throw new TopicException($"Cannot delete topic {first.Topic}: {first.Error.Reason}", refused);
         }
         catch (KafkaException failed)
         {
-            throw new BrokerUnavailableException($"Topics could not be deleted: {failed.Error.Reason}", failed);
+            throw new BrokerUnavailableException($"Cannot delete the topics: {failed.Error.Reason}", failed);
         }
     }
 

@@ -184,13 +184,13 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     private void RequireOpen()
     {
-        if (shardCount == 0) throw new InvalidOperationException("OpenAsync comes first.");
+        if (shardCount == 0) throw new InvalidOperationException("The store is not open. Call OpenAsync first.");
     }
 
     private void RequireShard(ShardId shard)
     {
         RequireOpen();
         if ((uint)shard.Value >= (uint)shardCount)
-            throw new ArgumentOutOfRangeException(nameof(shard), shard, $"The store has the shards 0 to {shardCount - 1}.");
+            throw new ArgumentOutOfRangeException(nameof(shard), shard, $"The shard must be from 0 to {shardCount - 1}.");
     }
 }

@@ -22,7 +22,7 @@ internal static class CheckpointWriter
         }
         catch (RepeatedKeyException repeated)
         {
-            throw new InvalidOperationException($"{NameOf(repeated.Key, passed)} was given twice.", repeated);
+            throw new InvalidOperationException($"{NameOf(repeated.Key, passed)} was assigned twice.", repeated);
         }
 
         CrashPoint.Reached(CrashPoint.CheckpointBeforeCommit);
@@ -134,11 +134,11 @@ internal static class CheckpointWriter
             foreach (var entry in checkpoint.OutboxAdded)
             {
                 if (key == $"({checkpoint.Shard}, {entry.Destination.Topic}, {entry.Destination.Partition}, {entry.Sequence})")
-                    return $"Shard {checkpoint.Shard}: the sequence {entry.Sequence} of {entry.Destination}";
+                    return $"Shard {checkpoint.Shard}: sequence number {entry.Sequence} of {entry.Destination}";
             }
 
             foreach (var letter in checkpoint.DeadLettersAdded)
-                if (key == $"({checkpoint.Shard}, {letter.Id!.Value.Number})") return $"The id {letter.Id} of a dead letter";
+                if (key == $"({checkpoint.Shard}, {letter.Id!.Value.Number})") return $"The dead letter id {letter.Id}";
         }
 
         return $"The key {key}";

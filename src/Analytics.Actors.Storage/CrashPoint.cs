@@ -74,7 +74,7 @@ internal static class CrashPoint
         var isNumber = parts.Length == 1
             || (parts.Length == 2 && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out count) && count > 0);
         if (!isNumber || !Names.Contains(parts[0]))
-            return $"{Variable}={value}: must be NAME or NAME:COUNT with COUNT from 1, and NAME one of {string.Join(", ", Names)}";
+            return $"{Variable}={value}: must be NAME or NAME:COUNT, where COUNT is at least 1 and NAME is one of {string.Join(", ", Names)}";
         armedAt = parts[0];
         left = count;
         isArmed = true;

@@ -34,7 +34,7 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
         foreach (var row in moved) move.Add(row.To.Value, from.Value, (int)row.Kind, SqlValue.Key(row.Key), row.State);
         Send();
         if (found.Count != moved.Count)
-            throw new InvalidOperationException($"Shard {from} has {found.Count} of the {moved.Count} entities that are to be moved.");
+            throw new InvalidOperationException($"Shard {from} contains only {found.Count} of the {moved.Count} entities to move.");
     }
 
     public void Write(StoredShards shards, IReadOnlyList<EntityState> globals)

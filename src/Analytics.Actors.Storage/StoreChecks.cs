@@ -14,8 +14,8 @@ internal static class StoreChecks
     {
         if (version <= Migrations.Latest) return;
         throw new StoreRefusedException(
-            $"{database} has schema version {version} ('{name}', made by {by}); "
-            + $"{Migrations.Binary} knows versions up to {Migrations.Latest}. Run {by} or newer.");
+            $"Cannot open {database}: it has schema version {version} ('{name}', applied by {by}), but "
+            + $"{Migrations.Binary} supports versions up to {Migrations.Latest}. Use {by} or later.");
     }
 
     /// <param name="nodes">Those that are alive, by name.</param>
@@ -23,8 +23,8 @@ internal static class StoreChecks
     {
         if (nodes.Count == 0) return;
         throw new EarlierNodesException(
-            $"{database} is in use by nodes of an earlier release ({string.Join(", ", nodes)}), which cannot run beside this one: stop them. This node "
-                + $"begins when they have ended.");
+            $"Nodes of an earlier release ({string.Join(", ", nodes)}) are using {database} and cannot run together with this release. Stop them. "
+                + "This node starts after they have stopped.");
     }
 
     public static void RequireSamePins(string database, string pinnedGroup, long pinnedShardCount, string group, int shardCount)
@@ -32,8 +32,8 @@ internal static class StoreChecks
         if (pinnedGroup != group)
         {
             throw new StoreRefusedException(
-                $"{database} belongs to the group '{pinnedGroup}' and is opened by the group '{group}'. A store belongs to one "
-                + $"group: set the group to '{pinnedGroup}', or give this group a database of its own.");
+                $"Cannot open {database} for the group '{group}': it belongs to the group '{pinnedGroup}', and groups cannot share a store. "
+                + $"Set the group to '{pinnedGroup}', or use a separate database.");
         }
 
         if (pinnedShardCount != shardCount) throw StoreRefusedException.ShardCountMismatch(database, (int)pinnedShardCount, shardCount);
@@ -45,16 +45,16 @@ internal static class StoreChecks
         if (stored == opened) return;
         throw new StoreRefusedException(
             stored.Id == opened.Id
-                ? $"{database} has {stored.Shards} shards and was opened when it had {opened.Shards}. Start the node again."
-                : $"{database} has the store id {stored.Id} and was opened as {opened.Id}: the store was renewed, or another database took its place. Start "
-                    + $"the node again.");
+                ? $"The shard count of {database} changed from {opened.Shards} to {stored.Shards} after the node opened it. Restart the node."
+                : $"The store id of {database} changed from {opened.Id} to {stored.Id} after the node opened it. The store was renewed, or the database was "
+                    + "replaced. Restart the node.");
     }
 
     public static StoreRefusedException NoStore(string database) =>
-        new($"{database} holds no store. The first node that is started with it makes one.");
+        new($"No store was found in {database}. The first node that starts with this database creates the store.");
 
     /// <param name="mayForce">The order is one that can be carried out all the same.</param>
     public static StoreRefusedException NodesConnected(string database, bool mayForce) =>
-        new($"{database} is in use: stop the nodes "
-            + $"first.{(mayForce ? " With --force the store is renewed all the same; running nodes are fenced and have to be started again." : "")}");
+        new($"Nodes are still using {database}. Stop them first."
+            + (mayForce ? " To renew the store anyway, pass --force. Running nodes are then fenced and must be restarted." : ""));
 }

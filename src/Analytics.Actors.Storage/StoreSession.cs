@@ -95,7 +95,7 @@ internal interface ISqlRow
 /// <summary>A row violates a unique key.</summary>
 /// <param name="key">The values of the key columns, such as (1, upload, 0, 17).</param>
 internal sealed class RepeatedKeyException(string place, string key, Exception failure)
-    : StoreUnavailableException($"{place}: the key {key} was given to a second row: {failure.Message}", failure)
+    : StoreUnavailableException($"Duplicate key {key} in {place}: {failure.Message}", failure)
 {
     public string Key => key;
 }

@@ -64,7 +64,7 @@ internal sealed class BrokerTokens(TokenSource source, TimeProvider time)
         }
         catch (TokenException failure)
         {
-            Problem = $"Cannot get a Kafka token from {source}; retrying. {failure.Message}";
+            Problem = $"Cannot get a Kafka token from {source}; retrying. Cause: {failure.Message}";
             clients[0].Logger.Error(Problem);
             return RetryDelay;
         }

@@ -43,7 +43,7 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
     {
         var (token, expiresAt) = text.StartsWith('{') ? ParseObject(text) : (text, null);
         if (token.Length == 0 || token.Any(character => character is <= ' ' or > '~'))
-            throw new TokenException("The text is empty or contains whitespace. Provide only the token, or JSON with the fields token and expires_at_ms.");
+            throw new TokenException("The token is empty or contains whitespace. Provide only the token, or JSON with the fields token and expires_at_ms.");
         return new BrokerToken(token, expiresAt ?? ExpiryOfJwt(token));
     }
 
@@ -57,7 +57,7 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
         }
         catch (Exception wrong) when (wrong is JsonException or KeyNotFoundException or InvalidOperationException or ArgumentException or FormatException)
         {
-            throw new TokenException("The JSON must have the string token, and may have the number expires_at_ms (milliseconds since 1970).");
+            throw new TokenException("The JSON must have the string field token, and may have the number field expires_at_ms (milliseconds since 1970).");
         }
     }
 
@@ -87,11 +87,11 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
         if (!Task.WaitAll([output, errors, process.WaitForExitAsync()], CommandLimit))
         {
             process.Kill(entireProcessTree: true);
-            throw new TokenException($"It did not finish within {CommandLimit.TotalSeconds:0} s.");
+            throw new TokenException($"The command did not finish within {CommandLimit.TotalSeconds:0} s.");
         }
 
         if (process.ExitCode == 0) return output.Result;
         var last = errors.Result.Trim().Split('\n')[^1];
-        throw new TokenException($"It exited with code {process.ExitCode}: {last[..Math.Min(last.Length, ErrorLengthMax)]}");
+        throw new TokenException($"The command exited with code {process.ExitCode}: {last[..Math.Min(last.Length, ErrorLengthMax)]}");
     }
 }

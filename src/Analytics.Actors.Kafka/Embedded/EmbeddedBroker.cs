@@ -40,7 +40,7 @@ internal sealed class EmbeddedBroker : IDisposable
                 ["receive.message.max.bytes"] = "1000000000",
             });
             cluster = rd_kafka_mock_cluster_new(client, brokers);
-            if (cluster == IntPtr.Zero) throw new InvalidOperationException("The embedded broker cannot start: no mock cluster (are sockets available?).");
+            if (cluster == IntPtr.Zero) throw new InvalidOperationException("Cannot start the embedded broker. Check that the process can open sockets.");
             BootstrapServers = NativeClient.Text(rd_kafka_mock_cluster_bootstraps(cluster));
         }
         catch
@@ -72,7 +72,7 @@ internal sealed class EmbeddedBroker : IDisposable
     public static EmbeddedBroker Start(int brokers = 1, IReadOnlyDictionary<string, int>? topics = null, ClientLog? log = null)
     {
         if (brokers is < 1 or > BrokersMax)
-            throw new ArgumentOutOfRangeException(nameof(brokers), brokers, $"must be 1 to {BrokersMax}");
+            throw new ArgumentOutOfRangeException(nameof(brokers), brokers, $"The number of brokers must be from 1 to {BrokersMax}.");
         var broker = new EmbeddedBroker(brokers, log);
         try
         {
@@ -100,7 +100,7 @@ internal sealed class EmbeddedBroker : IDisposable
             if (topics.TryGetValue(name, out var existing))
             {
                 if (existing == partitions) return;
-                throw new InvalidOperationException($"Topic {name} exists with {existing} partitions, not {partitions}.");
+                throw new InvalidOperationException($"Topic {name} already exists with {existing} partitions, not {partitions}.");
             }
 
             using var waking = KeepAwake();
@@ -109,7 +109,7 @@ internal sealed class EmbeddedBroker : IDisposable
             for (var partition = 0; BrokerCount > 1 && partition < partitions; partition++)
             {
                 var leader = 1 + (topics.Count + partition) % BrokerCount;
-                Check(rd_kafka_mock_partition_set_leader(cluster, name, partition, leader), $"have broker {leader} lead {name}[{partition}]");
+                Check(rd_kafka_mock_partition_set_leader(cluster, name, partition, leader), $"make broker {leader} the leader of {name}[{partition}]");
             }
 
             topics[name] = partitions;
@@ -157,7 +157,7 @@ internal sealed class EmbeddedBroker : IDisposable
     public void SetRoundTrip(int broker, int milliseconds)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(milliseconds);
-        OnBroker(broker, cluster => rd_kafka_mock_broker_set_rtt(cluster, broker, milliseconds), "set the round trip of");
+        OnBroker(broker, cluster => rd_kafka_mock_broker_set_rtt(cluster, broker, milliseconds), "set the round-trip time of");
     }
 
     /// <summary>
@@ -191,7 +191,7 @@ internal sealed class EmbeddedBroker : IDisposable
     private void OnBroker(int broker, Func<IntPtr, int> order, string what)
     {
         if (broker < 1 || broker > BrokerCount)
-            throw new ArgumentOutOfRangeException(nameof(broker), broker, $"brokers are numbered 1 to {BrokerCount}");
+            throw new ArgumentOutOfRangeException(nameof(broker), broker, $"The broker number must be from 1 to {BrokerCount}.");
         lock (gate)
         {
             ObjectDisposedException.ThrowIf(disposed, this);
@@ -220,6 +220,6 @@ internal sealed class EmbeddedBroker : IDisposable
 
     private static void Check(int error, string what)
     {
-        if (error != 0) throw new InvalidOperationException($"The embedded broker could not {what}: {NativeClient.ErrorText(error)}.");
+        if (error != 0) throw new InvalidOperationException($"The embedded broker cannot {what}: {NativeClient.ErrorText(error)}");
     }
 }

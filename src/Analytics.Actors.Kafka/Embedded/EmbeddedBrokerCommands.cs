@@ -48,7 +48,7 @@ internal static class EmbeddedBrokerCommands
                 Expect(words, 3, "rtt N MS");
                 var delay = Number(words[2], "MS", 0, 600_000);
                 broker.SetRoundTrip(Broker(broker, words[1]), delay);
-                return $"broker {words[1]} answers after {delay} ms";
+                return $"broker {words[1]} responds after {delay} ms";
             case "errors":
                 if (words.Length < 3) throw new CommandException("expected: errors API CODE..., for example: errors Produce NotEnoughReplicas");
                 var api = Api(words[1]);
@@ -61,7 +61,7 @@ internal static class EmbeddedBrokerCommands
                 broker.CreateTopic(words[1], partitions);
                 return $"topic {words[1]} has {partitions} partitions";
             default:
-                throw new CommandException($"unknown command {words[0]}; commands are: {Commands}");
+                throw new CommandException($"unknown command \"{words[0]}\". Available commands: {Commands}");
         }
     }
 
@@ -75,14 +75,14 @@ internal static class EmbeddedBrokerCommands
     private static int Number(string word, string name, int least, int most)
     {
         if (int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most) return number;
-        throw new CommandException($"{name} is {word}: must be a number from {least} to {most}");
+        throw new CommandException($"{name} must be a number from {least} to {most}, but is \"{word}\"");
     }
 
     private static KafkaApi Api(string word)
     {
         if (!char.IsAsciiDigit(word[0]) && Enum.TryParse<KafkaApi>(word, ignoreCase: true, out var api)) return api;
         if (int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && Enum.IsDefined((KafkaApi)number)) return (KafkaApi)number;
-        throw new CommandException($"API is {word}: must be one of {string.Join(", ", Enum.GetNames<KafkaApi>())}");
+        throw new CommandException($"unknown API \"{word}\". Use one of: {string.Join(", ", Enum.GetNames<KafkaApi>())}");
     }
 
     /// <summary>Accepts NotEnoughReplicas, NOT_ENOUGH_REPLICAS, not-enough-replicas, and any number of Kafka's protocol.</summary>
@@ -95,7 +95,7 @@ internal static class EmbeddedBrokerCommands
             if (Plain(code.ToString()) == plain) return code;
         }
 
-        throw new CommandException($"CODE is {word}: must be the number of a Kafka error, or one of {string.Join(", ", Enum.GetNames<BrokerError>())}");
+        throw new CommandException($"unknown CODE \"{word}\". Use a numeric Kafka error code or one of: {string.Join(", ", Enum.GetNames<BrokerError>())}");
     }
 
     private static string Plain(string name) => name.Replace("_", "").Replace("-", "").ToUpperInvariant();

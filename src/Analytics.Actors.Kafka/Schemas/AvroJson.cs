@@ -31,7 +31,7 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
         using var to = new Utf8JsonWriter(json, new JsonWriterOptions { SkipValidation = true });
         var reader = new AvroJson(value.Span, to, bytesMax);
         reader.Write(schema);
-        if (!reader.rest.IsEmpty) throw new AvroException($"{reader.rest.Length} bytes follow the value");
+        if (!reader.rest.IsEmpty) throw new AvroException($"{reader.rest.Length} unexpected bytes follow the value");
         to.Flush();
         return json.WrittenSpan.ToArray();
     }
@@ -39,8 +39,8 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
     private void Write(Schema schema)
     {
         // An array item may take no bytes at all, so the input does not bound the output.
-        if (to.BytesCommitted + to.BytesPending > bytesMax) throw new AvroException($"as JSON the value has more than {bytesMax} bytes");
-        if (++depth > DepthMax) throw new AvroException($"the value has more than {DepthMax} levels");
+        if (to.BytesCommitted + to.BytesPending > bytesMax) throw new AvroException($"the value exceeds {bytesMax} bytes when converted to JSON");
+        if (++depth > DepthMax) throw new AvroException($"the value is nested more than {DepthMax} levels deep");
         switch (schema)
         {
             case RecordSchema record:
@@ -143,7 +143,7 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
     private T Choose<T>(IList<T> all) =>
         ReadLong() is var index && index >= 0 && index < all.Count
             ? all[(int)index]
-            : throw new AvroException($"the value names choice {index} of {all.Count}");
+            : throw new AvroException($"union or enum index {index} is out of range for {all.Count} alternatives");
 
     private string ReadString() => Encoding.UTF8.GetString(Take(ReadLong()));
 

@@ -69,7 +69,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
             : await store.DecideSchemaAsync($"{log} {subject} {id}", slot, schema is not null, CancellationToken.None).ConfigureAwait(false);
         verdicts[(log, subject, id)] = verdict;
         if (schema is null && !verdict.UnknownSlots.Contains(slot))
-            throw new SchemaUnavailableException($"The schema registry no longer knows schema {id}, which earlier records of {subject} used. Restore it");
+            throw new SchemaUnavailableException($"Schema {id}, which earlier records of {subject} used, is missing from the schema registry. Restore it.");
     }
 
     /// <summary>The decoder for the registry that the options name; null if they name none.</summary>
@@ -84,7 +84,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
 
     private static Rejection Unknown(string subject, SchemaId id) => new(
         "unknown-schema",
-        $"The schema registry does not know schema {id} (subject {subject}), or denies access to it. Register the schema and replay the dead letters.");
+        $"Schema {id} (subject {subject}) was not found in the schema registry, or access was denied. Register the schema and replay the dead letters.");
 
     private static RegistryUse UseOf(string topic, ShardSettings? settings) => settings?.Pipeline.Topics.GetValueOrDefault(topic)?.Registry ?? RegistryUse.Both;
 
@@ -163,7 +163,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         }
         catch (Exception cause) when (RecordFault.IsDeterministic(cause))
         {
-            failure = new Rejection("bad-avro", $"The value does not match Avro schema {id}: {cause.Message}.");
+            failure = new Rejection("bad-avro", $"The value does not match Avro schema {id}: {cause.Message}");
             return null;
         }
     }

@@ -32,8 +32,8 @@ internal sealed class SchemaRegistry : IDisposable
         this.options = options.ToDictionary(option => NameOf(option.Key), option => option.Value);
         // With this option the client accepts a certificate for any host name. Without it, the system's authorities apply and the name is checked.
         if (this.options.TryGetValue(AuthorityOption, out var file) && !(HoldsSystemAuthorities(file) && this.options.Remove(AuthorityOption)))
-            warn?.Invoke("With kafka.schemaRegistry.ssl.ca.location, the client does not check the registry's host name. Use this option only for a "
-                + "private authority, or add the authority to the system's trust store and remove the option.");
+            warn?.Invoke("With kafka.schemaRegistry.ssl.ca.location, the client does not verify the registry's host name. Use this option only for a "
+                + "private CA, or add the CA to the system's trust store and remove the option.");
         // Invalid options must stop the start, not the first lookup.
         ClientOf("");
     }
@@ -116,7 +116,7 @@ internal sealed class SchemaRegistry : IDisposable
     // Each reference is parsed once and with its own names, because the library refuses to parse a name twice.
     private async Task<(Avro.Schema Schema, SchemaNames Names)> ParseAsync(RegisteredText schema, Dictionary<(string, int), SchemaNames> parsed, int depth)
     {
-        if (depth > ReferenceDepthMax) throw new AvroException($"its references have more than {ReferenceDepthMax} levels");
+        if (depth > ReferenceDepthMax) throw new AvroException($"the schema references are nested more than {ReferenceDepthMax} levels deep");
         var names = new SchemaNames();
         foreach (var reference in schema.References ?? [])
         {

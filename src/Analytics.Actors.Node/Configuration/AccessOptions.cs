@@ -72,8 +72,8 @@ internal sealed record AccessOptions
     public string? CheckHost(string host, bool isOpenOnPurpose) =>
         !IsOpen || isOpenOnPurpose || IsLoopback(host)
             ? null
-            : "beyond loopback whoever asks must be known: set \"http.tokens\", such as [{\"name\": \"ops\", \"tokenFile\": \"/etc/analytics/ops.token\", "
-                + "\"rights\": \"steer\"}], or \"http.jwt\", or \"http.tls\" with \"clientCa\" and \"clients\"; 127.0.0.1 needs neither";
+            : "a non-loopback address requires authentication. Use 127.0.0.1, or set \"http.tokens\" (for example [{\"name\": \"ops\", \"tokenFile\": "
+                + "\"/etc/analytics/ops.token\", \"rights\": \"steer\"}]), \"http.jwt\", or \"http.tls\" with \"clientCa\" and \"clients\"";
 
     public static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
@@ -93,7 +93,7 @@ internal sealed record AccessOptions
         options = options with { Cors = OriginOptions.Read(http, options.IsOpen) };
         if (HostOf(http) is { } api && options.CheckHost(api.Display, false) is { } notThere) api.Reject(notThere);
         if (HostOf(metrics) is { } scraped && options.CheckHost(scraped.Display, options.IsMetricsOpen) is { } notOpen)
-            scraped.Reject($"{notOpen}; or \"metrics.open\": true, if whoever reaches the port may read the metrics");
+            scraped.Reject($"{notOpen}. To allow unauthenticated access to the metrics, set \"metrics.open\": true");
         return options;
 
         // One that is no address has been refused already.
@@ -129,19 +129,20 @@ internal sealed record AccessOptions
         {
             if (entry.Section() is not { } section) continue;
             var name = section.Find("name");
-            if (name is null) section.ReportMissing("name", "must be the name under which orders are recorded");
+            if (name is null) section.ReportMissing("name", "must be the name that identifies the token's user in the audit log");
             var rights = section.Find("rights");
             if (rights is null) section.ReportMissing("rights", "must be \"read\" or \"steer\"");
             if (!section.Has("token") && !section.Has("tokenFile"))
-                section.ReportMissing("token", $"must be {TokenForm} (or \"tokenFile\": a file that holds it)");
+                section.ReportMissing("token", $"must be {TokenForm}, or set \"tokenFile\" to a file that contains the token");
             var token = ReadToken(section);
             section.Close();
             if (name?.Text("a name", lengthMax: 100) is not { } called || ReadRight(rights) is not { } right || token is null) continue;
             var made = AccessToken.Of(called, right, token);
             if (called.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_')))
-                name.Reject("must be letters, digits, dots, hyphens and underscores");
-            else if (tokens.Any(other => other.Name == called)) name.Reject("stands twice; names are what orders are recorded under");
-            else if (tokens.Any(other => other.Hash.Span.SequenceEqual(made.Hash.Span))) entry.Reject("has the token of another name; make one for each");
+                name.Reject("must contain only letters, digits, dots, hyphens and underscores");
+            else if (tokens.Any(other => other.Name == called)) name.Reject("is used twice. Token names must be unique, because the audit log records them");
+            else if (tokens.Any(other => other.Hash.Span.SequenceEqual(made.Hash.Span)))
+                entry.Reject("has the same token as another entry. Generate a separate token for each name");
             else tokens.Add(made);
         }
 
@@ -150,7 +151,7 @@ internal sealed record AccessOptions
 
     private static readonly string[] TlsKeys = ["certificate", "key", "clientCa"];
 
-    internal const string TokenForm = "16 to 500 letters, digits and -._~+/= (openssl rand -hex 32)";
+    internal const string TokenForm = "16 to 500 letters, digits or -._~+/= (generate a token with \"openssl rand -hex 32\")";
 
     private static string? ReadToken(ConfigurationObject section) => Secrets.Read(section, "token", TokenForm, text => IsToken(text) ? null : "");
 
@@ -171,17 +172,17 @@ internal sealed record AccessOptions
     private static TlsOptions? ReadTls(ConfigurationObject tls)
     {
         var certificate = Required("certificate", "the PEM file of the node's certificate");
-        var key = Required("key", "the PEM file of the certificate's key");
-        var clientCa = tls.Find("clientCa")?.Text("the PEM file of the authority that client certificates come from", lengthMax: 4096);
+        var key = Required("key", "the PEM file of the certificate's private key");
+        var clientCa = tls.Find("clientCa")?.Text("the PEM file of the CA that issues client certificates", lengthMax: 4096);
         var clients = new OrderedDictionary<string, Right>(StringComparer.Ordinal);
         foreach (var (name, value) in tls.Section("clients").Entries())
         {
             if (ReadRight(value) is { } right) clients[name] = right;
         }
 
-        tls.Forbid("clients", clientCa is null, "has no meaning without \"clientCa\"");
+        tls.Forbid("clients", clientCa is null, "requires \"clientCa\"");
         if (clientCa is not null && !tls.Section("clients").Entries().Any())
-            tls.ReportMissing("clients", "must give rights to common names of certificates, such as {\"ops\": \"steer\"}");
+            tls.ReportMissing("clients", "must map certificate common names to rights, such as {\"ops\": \"steer\"}");
         tls.Close();
         return certificate is null || key is null ? null : new TlsOptions(certificate, key, clientCa, clients);
 

@@ -16,7 +16,7 @@ internal sealed record CheckpointOptions
         var idle = section.Find("idleMs")?.Integer(1, 60_000) ?? 1_000;
         var waitingValue = section.Find("waitingMs");
         var waiting = waitingValue?.Integer(1, 100) ?? Math.Min(20, idle);
-        if (waiting > idle) waitingValue!.Reject($"must not be longer than \"checkpoint.idleMs\" ({idle})");
+        if (waiting > idle) waitingValue!.Reject($"must not exceed \"checkpoint.idleMs\" ({idle})");
         section.Close();
         return new CheckpointOptions { Idle = TimeSpan.FromMilliseconds(idle), Waiting = TimeSpan.FromMilliseconds(waiting) };
     }

@@ -18,12 +18,12 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
 
     internal static ClusterOptions Read(ConfigurationObject section)
     {
-        var certificate = section.Find("certificate")?.Text("the PEM file of the certificate that the node shows to the others", lengthMax: 4096);
-        var key = section.Find("key")?.Text("the PEM file of the certificate's key", lengthMax: 4096);
-        if (certificate is not null && key is null) section.ReportMissing("key", "must be the PEM file of the certificate's key");
-        if (certificate is null && key is not null) section.ReportMissing("certificate", "must be the PEM file of the certificate of this key");
+        var certificate = section.Find("certificate")?.Text("the PEM file of the certificate that the node presents to other nodes", lengthMax: 4096);
+        var key = section.Find("key")?.Text("the PEM file of the certificate's private key", lengthMax: 4096);
+        if (certificate is not null && key is null) section.ReportMissing("key", "must be the PEM file of the certificate's private key");
+        if (certificate is null && key is not null) section.ReportMissing("certificate", "must be the PEM file of the certificate that matches \"key\"");
         return new ClusterOptions(
-            section.Find("host")?.Text("an address of this machine, by which the other nodes reach it", lengthMax: 253),
+            section.Find("host")?.Text("an address of this machine that the other nodes can reach", lengthMax: 253),
             (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key);
     }
 
@@ -44,7 +44,7 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
             : value.TryString(out var text) ? [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)] : [];
         var seeds = given.Select(Parse).OfType<DnsEndPoint>().ToList();
         if (seeds.Count > 0 && seeds.Count == given.Count) return seeds;
-        value.Reject("must be a list of nodes, each HOST:PORT");
+        value.Reject("must be a list of node addresses in the form HOST:PORT");
         return [];
     }
 

@@ -19,9 +19,9 @@ internal static class ConfigurationFile
         try
         {
             var info = new FileInfo(file);
-            if (Directory.Exists(file)) problems.Add("(file)", "", "is a directory; name a file");
+            if (Directory.Exists(file)) problems.Add("(file)", "", "is a directory, not a file");
             else if (!info.Exists) problems.Add("(file)", "", "does not exist");
-            else if (info.Length > BytesMax) problems.Add("(file)", "", $"is longer than {BytesMax} bytes; that is no configuration");
+            else if (info.Length > BytesMax) problems.Add("(file)", "", $"exceeds the limit of {BytesMax} bytes for a configuration file");
             else return UserFile.Read(file, encoding);
         }
         catch (NotReadableException wrong)

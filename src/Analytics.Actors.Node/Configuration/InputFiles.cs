@@ -46,7 +46,7 @@ internal static class InputFiles
         {
             if (file == "-") return UserFile.Read(Console.OpenStandardInput(), encoding);
             if (!File.Exists(file))
-                throw new BadArgumentsException($"--records {file}: {(Directory.Exists(file) ? "is a directory; name a file" : "there is no such file")}");
+                throw new BadArgumentsException($"--records {file}: {(Directory.Exists(file) ? "is a directory, not a file" : "the file does not exist")}.");
             return UserFile.Read(file, encoding);
         }
         catch (NotReadableException wrong)
@@ -55,7 +55,7 @@ internal static class InputFiles
         }
         catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException)
         {
-            throw new BadArgumentsException($"--records {file}: cannot be read: {wrong.Message}");
+            throw new BadArgumentsException($"--records {file}: cannot read the file: {wrong.Message}");
         }
     }
 
@@ -63,6 +63,6 @@ internal static class InputFiles
     public static void CheckEncoding(string? encoding)
     {
         if (encoding is not null && !TextEncodings.IsKnown(encoding))
-            throw new BadArgumentsException($"--encoding {encoding}: is not known; name one of {TextEncodings.Known}");
+            throw new BadArgumentsException($"--encoding {encoding}: unknown encoding. Use {TextEncodings.Known}.");
     }
 }

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Configuration;
 /// </summary>
 internal static class JwtKey
 {
-    public const string Form = "a public key or certificate as PEM, or a secret of at least 32 bytes that the issuer signs with (HS256)";
+    public const string Form = "a public key or certificate in PEM format, or the issuer's HS256 signing secret of at least 32 bytes";
 
     private const int SecretBytesMin = 32;
 
@@ -24,21 +24,21 @@ internal static class JwtKey
         if (text.Contains("-----BEGIN", StringComparison.Ordinal)) return ReadPem(text, ref wrong);
         if (text.StartsWith('{'))
         {
-            wrong = "this is JSON; the file of a JWKS is named by \"jwks\"";
+            wrong = "the value is JSON. Use \"jwks\" for a JWKS file";
             return null;
         }
 
         // Some consoles show a public key without the lines around it.
         if (ReadBare(text) is { } bare) return bare;
         if (Encoding.UTF8.GetByteCount(text) >= SecretBytesMin) return new SymmetricSecurityKey(Encoding.UTF8.GetBytes(text));
-        wrong = "it is shorter";
+        wrong = "the secret is too short";
         return null;
     }
 
     /// <summary>The public keys of a JWKS that signatures are checked with; none, and why, where the text is no JWKS.</summary>
     public static IReadOnlyList<SecurityKey> ReadSet(string text, out string wrong)
     {
-        wrong = "there is none";
+        wrong = "no public key was found";
         try
         {
             return [.. new JsonWebKeySet(text).GetSigningKeys()
@@ -46,7 +46,7 @@ internal static class JwtKey
         }
         catch (Exception failure) when (failure is ArgumentException or System.Text.Json.JsonException or FormatException or CryptographicException)
         {
-            wrong = "it cannot be read as one";
+            wrong = "the content is not a valid JWKS";
             return [];
         }
     }
@@ -66,7 +66,7 @@ internal static class JwtKey
     {
         if (text.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
-            wrong = "this is a private key, which belongs to the issuer alone";
+            wrong = "the value is a private key, which only the issuer may have";
             return null;
         }
 
@@ -79,7 +79,7 @@ internal static class JwtKey
         }
         catch (Exception failure) when (failure is CryptographicException or ArgumentException)
         {
-            wrong = "the PEM text cannot be read";
+            wrong = "the PEM data is invalid";
             return null;
         }
     }

@@ -30,13 +30,13 @@ internal sealed record JwtOptions(
         var section = http.Section("jwt");
         var isThere = http.Has("jwt") || Keys.Any(section.Has);
         if (!isThere) return null;
-        var issuer = Required(section, "issuer", "the issuer of the tokens, as \"iss\" has it in them");
-        var audience = Required(section, "audience", "whom the tokens are made for, as \"aud\" has it in them");
+        var issuer = Required(section, "issuer", "the issuer of the tokens (the \"iss\" claim)");
+        var audience = Required(section, "audience", "the audience of the tokens (the \"aud\" claim)");
         var key = ReadKey(section);
         var jwks = ReadJwks(section.Find("jwks"));
         if (!section.Has("key") && !section.Has("keyFile") && !section.Has("jwks"))
-            section.ReportMissing("jwks", "must be the address or the file of the issuer's keys (or \"keyFile\": a file with one key)");
-        var claim = section.Find("claim")?.Text("the name of the claim that gives rights");
+            section.ReportMissing("jwks", "must be the URL or file path of the issuer's JWKS, or set \"keyFile\" to a file that contains one key");
+        var claim = section.Find("claim")?.Text("the name of the claim that grants rights");
         var read = Value(section, "read") ?? DefaultRead;
         var steer = Value(section, "steer") ?? DefaultAdmin;
         section.Forbid("steer", read == steer, "must differ from \"read\"");
@@ -64,35 +64,35 @@ internal sealed record JwtOptions(
     private static string? Value(ConfigurationObject section, string key)
     {
         var value = section.Find(key);
-        if (value?.Text("a value of the claim") is not { } text) return null;
+        if (value?.Text("a claim value") is not { } text) return null;
         if (!text.Any(char.IsWhiteSpace)) return text;
-        value.Reject("must be one value, without blanks");
+        value.Reject("must be a single value without whitespace");
         return null;
     }
 
     private static SecretText? ReadKey(ConfigurationObject section)
     {
-        foreach (var name in (string[])["key", "keyFile"]) section.Forbid("jwks", section.Has(name), $"must not stand beside \"{name}\"; remove one of them");
+        foreach (var name in (string[])["key", "keyFile"]) section.Forbid("jwks", section.Has(name), $"cannot be combined with \"{name}\". Remove one of them");
         return Secrets.Read(section, "key", JwtKey.Form, text => JwtKey.Read(text, out var wrong) is null ? wrong : null) is { } key
             ? new SecretText(key) : null;
     }
 
     private static string? ReadJwks(ConfigurationValue? value)
     {
-        if (value?.Text("the address or the file of a JWKS", lengthMax: 4096) is not { } jwks) return null;
+        if (value?.Text("the URL or file path of a JWKS", lengthMax: 4096) is not { } jwks) return null;
         if (IsAddress(jwks))
         {
             // Whoever can change the keys on their way decides who may steer.
             if (Uri.TryCreate(jwks, UriKind.Absolute, out var address)
                 && (address.Scheme == Uri.UriSchemeHttps || AccessOptions.IsLoopback(address.Host.Trim('[', ']'))))
                 return jwks;
-            value.Reject("must be an address with https (http is for loopback alone), or a file");
+            value.Reject("must be an https URL or a file path (http is allowed only for loopback addresses)");
             return null;
         }
 
         if (Secrets.ReadFile(value, jwks) is not { } text) return null;
         if (JwtKey.ReadSet(text, out var wrong).Count > 0) return Path.GetFullPath(jwks);
-        value.Reject($"the file {jwks} must hold a JWKS, {{\"keys\": [...]}}, with a public key: {wrong}");
+        value.Reject($"the file {jwks} must contain a JWKS, {{\"keys\": [...]}}, with a public key: {wrong}");
         return null;
     }
 }

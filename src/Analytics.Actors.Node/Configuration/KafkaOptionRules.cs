@@ -11,40 +11,40 @@ internal static class KafkaOptionRules
     private static readonly Rule[] Rules =
     [
         new(["enable.auto.commit", "auto.commit.enable"], ["false"],
-            "must stay false: positions are committed only after the work that they stand for is durable"),
+            "must be false, because offsets are committed only after their records are durably processed"),
         new(["enable.auto.offset.store"], ["false"],
-            "must stay false: an offset counts as done when its parts are acknowledged, not when it is read"),
+            "must be false, because an offset is complete only when its station events are acknowledged, not when it is consumed"),
         new(["auto.offset.reset"], ["error"],
-            "must stay \"error\": no position jumps silently; use the topics' \"start\" and \"outOfRange\" in the pipeline"),
+            "must be \"error\", so that offsets are never reset silently. Use the topic settings \"start\" and \"outOfRange\" in the pipeline"),
         new(["acks", "request.required.acks"], ["all", "-1"],
-            "must stay \"all\": a record acknowledged by fewer replicas can vanish"),
+            "must be \"all\", because a record that fewer replicas acknowledge can be lost"),
         new(["enable.idempotence"], [],
-            "is set by the system itself: each of its producers is made so that records stay in order and single"),
+            "cannot be set, because the node configures each producer to prevent reordering and duplicates"),
         new(["max.in.flight.requests.per.connection", "max.in.flight"], [],
-            "is set by the system itself: with more messages in flight to one partition a repeat can overtake"),
+            "cannot be set, because a retry can reorder records when more requests are in flight"),
         new(["message.timeout.ms", "delivery.timeout.ms"], ["0"],
-            "must stay 0 (no limit): a message that gave up would be overtaken by the next one"),
+            "must be 0 (no timeout), because the next record would overtake a record that timed out"),
         new(["partition.assignment.strategy"], ["cooperative-sticky"],
-            "must stay \"cooperative-sticky\": a rebalance moves few shards and stops no other"),
+            "must be \"cooperative-sticky\", so that a rebalance moves few shards and does not interrupt the others"),
         new(["group.protocol"], ["classic"],
-            "must stay \"classic\": ownership of shards rests on the cooperative-sticky assignor"),
-        new(["group.id"], [], "is set by the system itself; use the option \"group\" of the node"),
-        new(["group.instance.id"], [], "is refused: no consumer here joins a group"),
-        new(["transactional.id"], [], "is refused: outputs are made single by their origin and sequence, not by Kafka transactions"),
+            "must be \"classic\", because shard ownership relies on the cooperative-sticky assignor"),
+        new(["group.id"], [], "cannot be set. Use the node option \"group\" instead"),
+        new(["group.instance.id"], [], "is not supported, because the node's consumers do not join a consumer group"),
+        new(["transactional.id"], [], "is not supported, because outputs are deduplicated by origin and sequence number, not by Kafka transactions"),
         new(["isolation.level"], ["read_committed"],
-            "must stay \"read_committed\": records of an aborted transaction were never sent"),
-        new(["bootstrap.servers", "metadata.broker.list"], [], "is set from \"kafka.bootstrapServers\""),
-        new(["queued.max.messages.kbytes"], [], "is set from \"limits.queuedMaxMessagesKbytes\""),
-        new(["queuing.strategy"], ["fifo"], "must stay \"fifo\": records of a partition must keep their order"),
-        new(["plugin.library.paths"], [], "is refused: it loads foreign code into the node"),
+            "must be \"read_committed\", so that records of aborted transactions are not processed"),
+        new(["bootstrap.servers", "metadata.broker.list"], [], "cannot be set. Use \"kafka.bootstrapServers\" instead"),
+        new(["queued.max.messages.kbytes"], [], "cannot be set. Use \"limits.queuedMaxMessagesKbytes\" instead"),
+        new(["queuing.strategy"], ["fifo"], "must be \"fifo\", because the records of a partition must keep their order"),
+        new(["plugin.library.paths"], [], "is not allowed, because it loads third-party code into the node"),
     ];
 
     /// <summary>Why an option may not have a value; null where it may.</summary>
     public static string? Check(string name, string value)
     {
         var normal = name.Trim().ToLowerInvariant();
-        if (normal.Length == 0 || normal != name) return "must be an option of librdkafka, in lower case";
-        if (value.Contains('\0')) return "must not contain a zero character";
+        if (normal.Length == 0 || normal != name) return "must be a librdkafka option name in lower case";
+        if (value.Contains('\0')) return "must not contain a NUL character";
         var rule = Rules.FirstOrDefault(rule => rule.Names.Contains(normal));
         return rule is null || rule.Allowed.Contains(value.Trim(), StringComparer.OrdinalIgnoreCase) ? null : rule.Reason;
     }

@@ -40,7 +40,7 @@ internal sealed record KafkaOptions
             Consumer = ReadOptions(section.Section("consumer"), KafkaOptionRules.Check),
             Producer = ReadOptions(section.Section("producer"), KafkaOptionRules.Check),
             SchemaRegistry = ReadOptions(section.Section("schemaRegistry"), RegistryRules.Check),
-            WithoutEffect = section.Find("groupInstanceId")?.Text("a name of this node in its consumer groups") is null ? "" : "kafka.groupInstanceId",
+            WithoutEffect = section.Find("groupInstanceId")?.Text("a consumer group instance id") is null ? "" : "kafka.groupInstanceId",
         };
         if (section.Find("token") is { } token) options = options with { Token = ReadToken(token, options.Common) };
         section.Close();
@@ -58,21 +58,21 @@ internal sealed record KafkaOptions
         .. Token is null ? [] : new[] { Token.File is null ? ("kafka.token.command", Token.Command[0]) : ("kafka.token.file", Token.File) },
     ];
 
-    private const string BrokersForm = "brokers as host:port, joined by commas";
+    private const string BrokersForm = "a comma-separated list of brokers in the form host:port";
 
     private static TokenSource? ReadToken(ConfigurationValue value, IReadOnlyDictionary<string, string> common)
     {
         const string CommandForm = "a list with the program and its arguments";
         if (value.Section() is not { } section) return null;
-        var file = section.Find("file")?.Text("the path of a file with the token", lengthMax: 4096);
+        var file = section.Find("file")?.Text("the path of a file that contains the token", lengthMax: 4096);
         var command = section.Find("command")?.List(CommandForm)?.Select(word => word.Text(CommandForm, lengthMax: 4096) ?? "").ToList();
         if (section.Has("file") == section.Has("command") || command is [])
-            section.ReportMissing("command", $"must be {CommandForm}, or be replaced by \"file\"; set exactly one of them");
+            section.ReportMissing("command", $"must be {CommandForm}. Set exactly one of \"command\" and \"file\"");
         section.Close();
         var mechanism = common.GetValueOrDefault("sasl.mechanism") ?? common.GetValueOrDefault("sasl.mechanisms") ?? "OAUTHBEARER";
         if (!common.GetValueOrDefault("security.protocol", "").StartsWith("sasl_", StringComparison.OrdinalIgnoreCase) || mechanism != "OAUTHBEARER")
             section.ReportMissing(file is null ? "command" : "file",
-                "needs \"security.protocol\": \"SASL_SSL\" in kafka.common, and no \"sasl.mechanism\" other than OAUTHBEARER");
+                "requires \"security.protocol\": \"SASL_SSL\" in kafka.common, and \"sasl.mechanism\" must be OAUTHBEARER or unset");
         return file is null && command is null or [] ? null : new TokenSource(command ?? [], file);
     }
 
@@ -105,7 +105,7 @@ internal sealed record KafkaOptions
                 JsonValueKind.False => "false",
                 _ => null,
             };
-            if (text is null) value.Reject("must be text, a number, true or false");
+            if (text is null) value.Reject("must be a string, a number, true or false");
             else if (check(name, text) is { } rule) value.Reject(rule);
             else options[name] = text;
         }

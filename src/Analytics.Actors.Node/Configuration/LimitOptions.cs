@@ -48,7 +48,7 @@ internal sealed record LimitOptions
         };
         if (options.MailboxBytes < recordBytesMax)
         {
-            mailboxBytes!.Reject($"must not be less than \"maxRecordBytes\" ({recordBytesMax}): the largest record must fit into a mailbox");
+            mailboxBytes!.Reject($"must be at least \"maxRecordBytes\" ({recordBytesMax}), so that the largest record fits into a mailbox");
         }
 
         section.Close();

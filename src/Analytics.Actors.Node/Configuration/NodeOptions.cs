@@ -49,7 +49,7 @@ internal sealed record NodeOptions
     /// <summary>The configured settings that have no effect. They are accepted for compatibility with earlier releases.</summary>
     public IReadOnlyList<string> WithoutEffect =>
         [.. new[] { Kafka.WithoutEffect, Commit.WithoutEffect, Limits.WithoutEffect,
-            Roles is { Router: true, Shard: false } ? "the role router" : "" }.Where(given => given.Length > 0)];
+            Roles is { Router: true, Shard: false } ? "the router role" : "" }.Where(given => given.Length > 0)];
     public DeadLetterOptions DeadLetters { get; init; } = new();
 
     /// <summary>Pools of module calls: name to the number of calls that run at once. There is always a pool "default".</summary>
@@ -123,15 +123,15 @@ internal sealed record NodeOptions
         var recordBytesMax = (int)(recordBytes?.Integer(256 * 1024, int.MaxValue) ?? 16 * 1024 * 1024);
         if (recordBytesMax > KafkaClientOptions.RecordBytesLimit)
             recordBytes!.Reject(
-                $"must not be above {KafkaClientOptions.RecordBytesLimit} (512 MB): the Kafka client takes no larger record, and brokers take requests of "
-                    + $"100 MB unless told otherwise");
+                $"must not exceed {KafkaClientOptions.RecordBytesLimit} (512 MB), which is the limit of the Kafka client. By default, brokers accept "
+                    + "requests of up to 100 MB");
         var (httpSection, metricsSection, clusterSection) = (root.Section("http"), root.Section("metrics"), root.Section("cluster"));
         var http = EndpointOptions.Read(httpSection, 8000);
         var metrics = EndpointOptions.Read(metricsSection, 8001);
         var cluster = ClusterOptions.Read(clusterSection);
         var access = AccessOptions.Read(httpSection, metricsSection, clusterSection);
         if (http.OrAnyPort && place is null && !root.Has("nodeId"))
-            httpSection.Forbid("orAnyPort", true, "needs a \"nodeId\": the usual one is made of the port, and would be that of the node which has it");
+            httpSection.Forbid("orAnyPort", true, "requires \"nodeId\", because the default id is derived from the port and could duplicate another node's id");
         httpSection.Close();
         metricsSection.Close();
         if (http with { OrAnyPort = false } == metrics && http.Port != 0)

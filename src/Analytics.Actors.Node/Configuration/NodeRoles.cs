@@ -27,14 +27,14 @@ internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
         else if (value.TryString(out var text)) names = [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
         else names = [];
         if (names.Count > 0 && names.All(Known.Contains)) return new NodeRoles(names.Contains(Known[0]), names.Contains(Known[1]), names.Contains(Known[2]));
-        value.Reject($"must be a list of roles, each {ConfigurationValue.Alternatives(Known)}");
+        value.Reject($"must be a list of roles, each of which is {ConfigurationValue.Alternatives(Known)}");
         return All;
     }
 
     /// <summary>An address as others reach this node's API: host, host:port or http://host:port (https too); null (and a problem) for another text.</summary>
     internal static string? ReadAddress(ConfigurationValue? value)
     {
-        const string Form = "where other nodes reach this one's API: HOST, HOST:PORT or http://HOST:PORT";
+        const string Form = "the address at which other nodes reach this node's API: HOST, HOST:PORT or http://HOST:PORT";
         if (value?.Text(Form) is not { } text) return null;
         // As Kubernetes gives a pod its own.
         if (!text.StartsWith('[') && IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6) text = $"[{text}]";

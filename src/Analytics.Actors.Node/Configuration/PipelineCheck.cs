@@ -13,13 +13,13 @@ internal static class PipelineCheck
         foreach (var module in pipeline.Modules.Values.Where(module => !node.Pools.ContainsKey(module.Pool)))
         {
             problems.Add($"modules.{module.Name}.pool", module.Pool,
-                $"must be a pool of the node's configuration: {ConfigurationValue.Alternatives([.. node.Pools.Keys])}");
+                $"must be a pool that the node configuration defines: {ConfigurationValue.Alternatives([.. node.Pools.Keys])}");
         }
 
         foreach (var topic in pipeline.Topics.Values.Where(topic => topic.Name.StartsWith($"{node.Group}.", StringComparison.Ordinal)))
         {
             problems.Add(ConfigurationProblems.Join("topics", topic.Name), topic.Name,
-                $"must not begin with \"{node.Group}.\": such names belong to the internal topics of the group");
+                $"must not start with \"{node.Group}.\", because this prefix is reserved for the group's internal topics");
         }
 
         return problems.Errors;

@@ -14,12 +14,12 @@ internal static class RegistryRules
     public static string? Check(string name, string value)
     {
         if (!Known.Contains(SchemaRegistry.NameOf(name)))
-            return $"is no option of a schema registry; there are {string.Join(", ", Known.Select(known => known[Prefix.Length..]))}";
+            return $"unknown schema registry option. Valid options: {string.Join(", ", Known.Select(known => known[Prefix.Length..]))}";
         // Without one that client does not ask at all.
-        if (SchemaRegistry.NameOf(name) == Prefix + "max.retries" && value.Trim() == "0") return "must be 1 or more";
+        if (SchemaRegistry.NameOf(name) == Prefix + "max.retries" && value.Trim() == "0") return "must be at least 1";
         return SchemaRegistry.NameOf(name) != Prefix + "url" || value.Split(',').All(IsAddress)
             ? null
-            : "must be addresses as https://host:port, joined by commas";
+            : "must be a comma-separated list of URLs in the form https://host:port";
     }
 
     private static bool IsAddress(string text) => Uri.TryCreate(text.Trim(), UriKind.Absolute, out var url) && url.Scheme is "http" or "https";

@@ -20,7 +20,7 @@ internal static partial class Secrets
         var (given, file) = (section.Find(key), section.Find($"{key}File"));
         if (given is not null && file is not null)
         {
-            file.Reject($"must not stand beside \"{key}\"; remove one of them");
+            file.Reject($"cannot be combined with \"{key}\". Remove one of them");
             return null;
         }
 
@@ -29,7 +29,7 @@ internal static partial class Secrets
         var rule = $"must be {form}";
         if (value == given) value.TryString(out text);
         else if (value.Text("the path of a file", lengthMax: 4096) is { } path && ReadFile(value, path) is { } held)
-            (text, rule) = (held.Trim(), $"the file {path} must hold {form}");
+            (text, rule) = (held.Trim(), $"the file {path} must contain {form}");
         else return null;
         var flaw = text is null ? "" : flawOf(text);
         if (flaw is null) return text;
@@ -43,12 +43,12 @@ internal static partial class Secrets
         try
         {
             if (new FileInfo(path) is not { Length: > FileBytesMax }) return UserFile.Read(path);
-            value.Reject($"the file {path} is too long for keys");
+            value.Reject($"the file {path} is too large for a token or key file");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException
             or NotReadableException)
         {
-            value.Reject($"the file {path} cannot be read: {failure.Message}");
+            value.Reject($"cannot read the file {path}: {failure.Message}");
         }
 
         return null;

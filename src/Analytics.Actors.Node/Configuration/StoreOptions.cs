@@ -32,7 +32,7 @@ internal sealed record StoreOptions
         if (path is not null && url is not null)
         {
             // An override replaces the database of the configuration file, even if one is SQLite and the other PostgreSQL.
-            if (Rank(path) == Rank(url)) url.Reject("must not stand beside \"store.path\"; remove one of them");
+            if (Rank(path) == Rank(url)) url.Reject("cannot be combined with \"store.path\". Remove one of them");
             else if (Rank(path) > Rank(url)) url = null;
             else path = null;
         }
@@ -66,7 +66,7 @@ internal sealed record StoreOptions
         }
         catch (FormatException wrong)
         {
-            value.Reject($"{wrong.Message}; it must be {UrlForm}");
+            value.Reject($"{wrong.Message}. Use {UrlForm}");
             return new StoreOptions();
         }
     }

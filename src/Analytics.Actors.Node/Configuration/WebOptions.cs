@@ -22,17 +22,17 @@ internal sealed record OriginOptions(IReadOnlyList<string> Origins, bool AllowsC
         foreach (var (origin, entry) in value?.Texts("origin") ?? [])
         {
             if (origin == Any || IsOrigin(origin)) origins.Add(origin);
-            else entry.Reject("must be scheme://host or scheme://host:port as browsers send it, without anything behind it, or \"*\"");
+            else entry.Reject("must be \"*\" or an origin as browsers send it: scheme://host or scheme://host:port, without a path or trailing slash");
         }
 
         var credentials = section.Find("credentials")?.Flag() ?? false;
         if (origins.Contains(Any))
         {
-            if (origins.Count > 1) value!.Reject("\"*\" means all: must stand alone");
+            if (origins.Count > 1) value!.Reject("\"*\" allows all origins and must be the only entry");
             section.Forbid("credentials", credentials,
-                "must not be true where \"origins\" has \"*\": any page could then act as whoever looks at it; name the origins");
+                "must not be true when \"origins\" contains \"*\", because any website could then use its visitors' credentials. List the origins explicitly");
             // Without credentials a browser on this machine is enough to steer.
-            if (isOpen) value!.Reject("must not be \"*\" where nobody has to say who asks: name the origins, or set \"http.tokens\" or \"http.jwt\"");
+            if (isOpen) value!.Reject("must not be \"*\" when authentication is disabled. List the origins, or set \"http.tokens\" or \"http.jwt\"");
         }
 
         section.Close();
@@ -59,7 +59,7 @@ internal sealed record RateLimitOptions(double RequestsPerSecond, int Burst)
         var section = http.Section("rateLimit");
         if (!http.Has("rateLimit") && !Keys.Any(section.Has)) return null;
         var given = section.Find("requestsPerSecond");
-        if (given is null) section.ReportMissing("requestsPerSecond", "must be how many requests a second one caller may send");
+        if (given is null) section.ReportMissing("requestsPerSecond", "must be the number of requests per second that one client may send");
         var requests = given?.Number(0.01, 100_000) ?? 1;
         var burst = (int)(section.Find("burst")?.Integer(1, 1_000_000) ?? (long)Math.Ceiling(2 * requests));
         section.Forbid("burst", burst < requests, "must be at least \"requestsPerSecond\"");

@@ -95,7 +95,7 @@ internal static partial class JsonNormalizer
         var before = text.AsSpan(0, begin);
         throw new NotReadableException(
             before.Count('\n') + 1, begin - before.LastIndexOf('\n'),
-            $"{text[begin]} is a quote as word processors type it, and where its text ends is not certain: write \" before and behind it");
+            $"the string starts with the typographic quote {text[begin]}, and its end is ambiguous. Enclose the string in straight quotes (\")");
     }
 
     /// <summary>Replaces the NaN and Infinity literals that Python and other producers write with null, as nodes do when they read a record.</summary>

@@ -19,9 +19,9 @@ internal sealed class NotReadableException(int line, int column, string why, str
     public string Advice(string file, bool hasOption)
     {
         if (likely is null) return Message;
-        var option = $"say --encoding {likely.ToLowerInvariant()}";
-        return file == "-" ? $"{Message}: send it as UTF-8{(hasOption ? $", or {option}" : "")}"
-            : $"{Message}: save it as UTF-8{(hasOption ? $", {option}" : "")}, or run: iconv -f {likely} -t UTF-8 {CommandText.Quote(file)} > "
+        var option = $"pass --encoding {likely.ToLowerInvariant()}";
+        return file == "-" ? $"{Message}. Send the input as UTF-8{(hasOption ? $", or {option}" : "")}"
+            : $"{Message}. Save the file as UTF-8{(hasOption ? $", {option}" : "")}, or run: iconv -f {likely} -t UTF-8 {CommandText.Quote(file)} > "
                 + CommandText.Quote(Utf8Name(file));
     }
 

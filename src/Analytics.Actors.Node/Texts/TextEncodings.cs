@@ -34,7 +34,7 @@ internal static class TextEncodings
         if (Unmarked16(bytes) is { } wide) return DecodeStrict(wide, bytes);
         if (named is not null && Find(named) is { } known && known.CodePage != Encoding.UTF8.CodePage) return DecodeStrict(known, bytes);
         if (!Utf8.IsValid(bytes)) throw NotUtf8(bytes);
-        if (bytes.IndexOf((byte)0) is var zero and >= 0) throw At(bytes, zero, "a zero byte: this is no text file");
+        if (bytes.IndexOf((byte)0) is var zero and >= 0) throw At(bytes, zero, "found a NUL byte, so this is not a text file");
         if (named is null && CheckAmbiguous(bytes) is { } doubt) throw doubt;
         return Encoding.UTF8.GetString(bytes);
     }
@@ -77,7 +77,7 @@ internal static class TextEncodings
             // UTF-8's own finder of the place also knows what follows.
             if (encoding is UTF8Encoding) throw NotUtf8(bytes);
             throw At(encoding.GetString(bytes[..Math.Clamp(broken.Index, 0, bytes.Length)]),
-                $"no character of {encoding.WebName}: the file is cut off, or in another encoding");
+                $"invalid {encoding.WebName} character. The file is truncated or has another encoding");
         }
     }
 
@@ -89,7 +89,7 @@ internal static class TextEncodings
             run = IsAscii((byte)text[index]) && IsAscii((byte)(text[index] >> 8)) ? run + 1 : 0;
             if (run == MaxAsciiPairs)
                 throw At(text.AsSpan(0, index + 1 - run),
-                    "begins in UTF-16 and goes on here in another encoding: two files were joined; save each as UTF-8 first");
+                    "the encoding changes here from UTF-16 to another encoding. Convert each file to UTF-8 before you concatenate them");
         }
     }
 
@@ -103,14 +103,14 @@ internal static class TextEncodings
             var line = bytes[at..end];
             if (!Ascii.IsValid(line) && Utf8.IsValid(line)
                 && (encoding.IsSingleByte || line.ContainsAnyInRange((byte)0xE0, (byte)0xF4) && Encoding.UTF8.GetCharCount(line) < line.Length - 2))
-                throw At(bytes, at + line.IndexOfAnyInRange((byte)0x80, (byte)0xFF), $"is UTF-8 already, not {name}: leave --encoding out");
+                throw At(bytes, at + line.IndexOfAnyInRange((byte)0x80, (byte)0xFF), $"the text is UTF-8, not {name}. Omit --encoding");
             at = end + 1;
         }
 
         var text = DecodeStrict(encoding, bytes);
         // Bytes that a code page leaves free come out as control characters.
         var free = text.AsSpan().IndexOfAnyInRange('\u0080', '\u009F');
-        return free < 0 ? text : throw At(text.AsSpan(0, free), $"no character of {name}: the file is in another encoding");
+        return free < 0 ? text : throw At(text.AsSpan(0, free), $"invalid {name} character. The file has another encoding");
     }
 
     private static NotReadableException NotUtf8(ReadOnlySpan<byte> bytes)
@@ -120,14 +120,14 @@ internal static class TextEncodings
         var rest = bytes[at..];
         if (rest.Length < 4 && rest[0] >= 0xC2 && Rune.DecodeFromUtf8(rest, out _, out _) == System.Buffers.OperationStatus.NeedMoreData
             && bytes[..at].IndexOfAnyInRange((byte)0x80, (byte)0xFF) >= 0)
-            return At(bytes, at, "the file ends within a character: it is cut off");
+            return At(bytes, at, "the file is truncated in the middle of a character");
         if (rest.StartsWith((ReadOnlySpan<byte>)[0xFF, 0xFE]) || rest.StartsWith((ReadOnlySpan<byte>)[0xFE, 0xFF]))
-            return At(bytes, at, "goes on here in UTF-16: two files were joined; save each as UTF-8 first");
+            return At(bytes, at, "the encoding changes here to UTF-16. Convert each file to UTF-8 before you concatenate them");
         var likely = Likely(rest);
         return At(bytes, at,
             likely is null
-                ? "not UTF-8, and it is not clear which encoding it is: save it as UTF-8"
-                : $"not UTF-8; it looks like {(likely == Western ? "Windows-1252 (Western European)" : likely)}", likely);
+                ? "the text is not UTF-8, and its encoding cannot be detected. Save the file as UTF-8"
+                : $"the text is not UTF-8 and appears to be {(likely == Western ? "Windows-1252 (Western European)" : likely)}", likely);
     }
 
     // Chinese stands in pairs of high bytes, mostly of the common characters; Western letters with accents stand between others.
@@ -188,7 +188,8 @@ internal static class TextEncodings
         if (found < 0) return null;
         var chinese = Find(Gbk)!.GetString(bytes.Slice(found, 2));
         return At(bytes, found,
-            $"can be \"{chinese}\" in GBK or \"{Encoding.UTF8.GetString(bytes.Slice(found, 2))}\" in UTF-8 (a byte-order mark would say so)", Gbk);
+            $"the encoding is ambiguous without a byte-order mark: the text is \"{chinese}\" in GBK and "
+            + $"\"{Encoding.UTF8.GetString(bytes.Slice(found, 2))}\" in UTF-8", Gbk);
     }
 
     private static NotReadableException At(ReadOnlySpan<byte> bytes, int index, string why, string? likely = null) =>

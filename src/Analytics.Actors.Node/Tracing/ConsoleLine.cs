@@ -12,7 +12,7 @@ namespace Analytics.Actors.Node.Tracing;
 internal static partial class ConsoleLine
 {
     public const string Uncertain =
-        "is a line of the console consumer in which it is not certain where the value begins: print time, partition, offset and key, but no headers";
+        "cannot determine where the value starts in this console consumer line. Print the timestamp, partition, offset and key, but not the headers";
 
     /// <summary>Whether a text may begin with such a line: JSON never has a capital letter there.</summary>
     public static bool MayBegin(ReadOnlySpan<char> text) => !text.IsEmpty && char.IsAsciiLetterUpper(text[0]);

@@ -70,7 +70,7 @@ internal sealed class JsonValues(Stream input, string name, string advice)
         var value = new FileValue(buffer.AsSpan(begin, length).ToArray(), line);
         if (!Utf8.IsValid(value.Bytes))
             throw new TraceInputException(
-                $"{name}:{line}: is not UTF-8: say its --encoding, such as gbk, or --as lines to send each line's bytes as they are");
+                $"{name}:{line}: the text is not UTF-8. Pass its --encoding, such as gbk, or pass --as lines to send the bytes of each line unchanged");
         column = Encoding.UTF8.GetCharCount(value.Bytes.AsSpan(value.Bytes.AsSpan().LastIndexOf((byte)'\n') + 1)) + (lines == 0 ? column : 0);
         begin += length;
         line += lines;
@@ -101,7 +101,7 @@ internal sealed class JsonValues(Stream input, string name, string advice)
         {
             while (!IsWhole(ref scanned, ref state))
             {
-                if (isEnded) throw new JsonException("it ends in the middle");
+                if (isEnded) throw new JsonException("unexpected end of input");
                 Fill();
             }
         }
@@ -110,7 +110,7 @@ internal sealed class JsonValues(Stream input, string name, string advice)
             var text = Encoding.UTF8.GetString(buffer.AsSpan(begin, end - begin));
             var (at, character) = ConfigurationText.Place(wrong, text);
             var place = at == 1 ? $"column {column + character}" : $"line {line + at - 1}, column {character}";
-            throw new TraceInputException($"{name}:{line}: not JSON ({place}: {ConfigurationText.Reason(wrong, text).ReplaceLineEndings(" ")}); {advice}");
+            throw new TraceInputException($"{name}:{line}: invalid JSON ({place}: {ConfigurationText.Reason(wrong, text).ReplaceLineEndings(" ")}). {advice}");
         }
 
         return (scanned, buffer.AsSpan(begin, scanned).Count((byte)'\n'));
@@ -146,7 +146,7 @@ internal sealed class JsonValues(Stream input, string name, string advice)
         isBegun = true;
         var text = buffer.AsSpan(begin, end - begin);
         if (text.StartsWith("\uFEFF"u8)) begin += 3;
-        else if (IsWide(text)) throw new TraceInputException($"{name}: is UTF-16: say --encoding utf-16");
+        else if (IsWide(text)) throw new TraceInputException($"{name}: the text is UTF-16. Pass --encoding utf-16");
     }
 
     /// <summary>Whether a text that begins so is in UTF-16, with its mark or without.</summary>

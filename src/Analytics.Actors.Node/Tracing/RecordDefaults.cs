@@ -22,7 +22,7 @@ internal static class RecordDefaults
     {
         var topicless = lines.Where(line => line.IsRecord && line.Topic is null).ToList();
         var topic = topicless.Count == 0 ? null : InferTopic(pipeline, topicless) ?? throw new TraceInputException(
-            $"{file}:{topicless[0].Line}: names no topic, and it is not certain which of the pipeline's it belongs to: say --topic TOPIC; "
+            $"{file}:{topicless[0].Line}: the record has no topic, and the topic cannot be inferred from the pipeline. Pass --topic TOPIC. "
                 + RecordedLines.Form);
         Dictionary<TopicPartition, long> next = [];
         var split = new SplitRecord();

@@ -24,8 +24,8 @@ namespace Analytics.Actors.Node.Tracing;
 internal sealed class RecordedLines(string name, string? topic = null, RecordedForm form = RecordedForm.ByForm, bool isSent = false)
 {
     public const string Form =
-        "a line is {\"topic\", \"value\" or \"raw\" (base64), \"partition\", \"offset\", \"timestamp\", \"key\"}, {\"advance\": ms} or {\"answer\": "
-            + "{\"module\", \"station\", \"result\" or \"error\"}}; kcat -J writes others that are read";
+        "Each line must be {\"topic\", \"value\" or \"raw\" (base64), \"partition\", \"offset\", \"timestamp\", \"key\"}, {\"advance\": ms} or {\"answer\": "
+            + "{\"module\", \"station\", \"result\" or \"error\"}}. The output of kcat -J is also accepted";
 
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = int.MaxValue };
     private static readonly string[] Own = ["topic", "partition", "offset", "timestamp", "ago", "key", "rawKey", "headers", "value", "raw", "origin"];
@@ -130,7 +130,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     /// <exception cref="TraceInputException">A value cannot be used; the message names its line and what would be right.</exception>
     public IEnumerable<RecordedLine> Read(Stream input)
     {
-        var values = new JsonValues(input, name, isSent ? "--as lines sends each line as it stands, whatever it is" : Form);
+        var values = new JsonValues(input, name, isSent ? "Pass --as lines to send each line unchanged" : Form);
         if (form == RecordedForm.Lines) return values.Lines().Select(Plain);
         return form != RecordedForm.Values && values.First is { } first && ConsoleLine.MayBegin([(char)first])
             ? ConsoleLines(values)
@@ -145,7 +145,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         {
             var text = Encoding.UTF8.GetString(value.Bytes);
             if (ConsoleLine.IsWarning(text)) continue;
-            if (!ConsoleLine.Is(text)) throw Error(value.Line, $"not JSON; {Form}");
+            if (!ConsoleLine.Is(text)) throw Error(value.Line, $"invalid JSON. {Form}");
             yield return ConsoleLine.Read(text, value.Line, topic) ?? throw Error(value.Line, ConsoleLine.Uncertain);
         }
     }
@@ -183,7 +183,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         if (Directive(json, line) is { } order) return order;
         var writer = WriterOf(json);
         if (writer != Writer.None && areRecorded == false)
-            throw Error(line, $"is a recorded record, and what stands before it is none{(isSent ? ": say --as records or --as values" : "")}");
+            throw Error(line, $"this line is a recorded record, but earlier lines are plain values{(isSent ? ". Pass --as records or --as values" : "")}");
         areRecorded ??= writer != Writer.None;
         if (areRecorded == false) return Plain(value);
         var record = writer switch { Writer.Kcat => OfKcat(json, line), Writer.Web => OfWeb(json, line), _ => OfOwn(json, line) };
@@ -193,8 +193,8 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         // Both would make sense, and what is sent cannot be taken back.
         if (isSent && form == RecordedForm.ByForm && topic is not null && record.Topic != topic)
             throw Error(line,
-                $"looks like a recorded record of the topic {record.Topic}, and TOPIC says {topic}: leave TOPIC out to send it to {record.Topic}, or say "
-                    + $"--as values to send the line itself to {topic}");
+                $"this line looks like a recorded record of topic {record.Topic}, but TOPIC is {topic}. Omit TOPIC to send the record to {record.Topic}, "
+                    + $"or pass --as values to send the whole line to {topic}");
         return record;
     }
 
@@ -228,15 +228,15 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
             : json.TryGetProperty("answer", out var answer) ? new RecordedLine(line, null, null) { Answer = answer.Clone() }
             : null;
 
-        long Passing(string member) => Duration(json, member, line) ?? throw Error(line, $"\"{member}\" must be a whole number of milliseconds");
+        long Passing(string member) => Duration(json, member, line) ?? throw Error(line, $"\"{member}\" must be an integer number of milliseconds");
     }
 
     private RecordedLine OfOwn(JsonElement json, long line)
     {
-        if (json.ValueKind != JsonValueKind.Object) throw Error(line, $"not an object; {Form}");
+        if (json.ValueKind != JsonValueKind.Object) throw Error(line, $"expected a JSON object. {Form}");
         if (isSent && json.EnumerateObject().FirstOrDefault(member => !Own.Contains(member.Name)) is { Value.ValueKind: not JsonValueKind.Undefined } other)
-            throw Error(line, $"has \"{other.Name}\", which no recorded record has; --as values sends every line as it stands");
-        return new RecordedLine(line, Text(json, "topic", line) ?? topic ?? (isSent ? null : throw Error(line, $"\"topic\" must be text; {Form}")),
+            throw Error(line, $"\"{other.Name}\" is not a field of a recorded record. Pass --as values to send each line as the record value");
+        return new RecordedLine(line, Text(json, "topic", line) ?? topic ?? (isSent ? null : throw Error(line, $"\"topic\" must be a string. {Form}")),
             ValueOf(json, line))
         {
             Partition = (int?)Number(json, "partition", line, int.MaxValue),
@@ -266,7 +266,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         Offset = Number(json, "Offset", line),
         TimestampMs = EventTime.TryRead(JsonMarshal.GetRawUtf8Value(json.GetProperty("Timestamp")), LocalClock.Utc, out var timeMs)
             ? timeMs
-            : throw Error(line, "\"Timestamp\" is no time"),
+            : throw Error(line, "\"Timestamp\" is not a valid timestamp"),
         Key = Content(json, "Key"),
     };
 
@@ -284,7 +284,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         var pairs = headers.ValueKind == JsonValueKind.Array ? headers.EnumerateArray().Chunk(2).ToList() : null;
         return pairs?.TrueForAll(pair => pair is [{ ValueKind: JsonValueKind.String }, _]) == true
             ? pairs.Select(pair => HeaderOf(pair[0].GetString()!, pair[1], line))
-            : throw Error(line, $"\"{member}\" must be an object, or names and values by turns");
+            : throw Error(line, $"\"{member}\" must be an object, or an array of alternating names and values");
     }
 
     private RecordHeader HeaderOf(string name, JsonElement value, long line) =>
@@ -302,35 +302,35 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     private byte[]? ValueOf(JsonElement json, long line)
     {
         var hasValue = json.TryGetProperty("value", out var value);
-        if (hasValue == json.TryGetProperty("raw", out _)) throw Error(line, $"a record needs \"value\" (JSON) or \"raw\" (base64), one of them; {Form}");
+        if (hasValue == json.TryGetProperty("raw", out _)) throw Error(line, $"a record needs exactly one of \"value\" (JSON) and \"raw\" (base64). {Form}");
         return !hasValue ? Base64(json, "raw", line) : value.ValueKind == JsonValueKind.Null ? null : JsonMarshal.GetRawUtf8Value(value).ToArray();
     }
 
     private byte[] Base64(JsonElement json, string member, long line) =>
         json.GetProperty(member) is { ValueKind: JsonValueKind.String } text && text.TryGetBytesFromBase64(out var bytes)
             ? bytes
-            : throw Error(line, $"\"{member}\" must be text in base64");
+            : throw Error(line, $"\"{member}\" must be a base64 string");
 
     private string? Text(JsonElement json, string member, long line) =>
         !json.TryGetProperty(member, out var text) || text.ValueKind == JsonValueKind.Null ? null
         : text.ValueKind == JsonValueKind.String ? text.GetString()
-        : throw Error(line, $"\"{member}\" must be text; {Form}");
+        : throw Error(line, $"\"{member}\" must be a string. {Form}");
 
     private long? Duration(JsonElement json, string member, long line) =>
         Number(json, member, line) is not { } ms ? null
         : ms <= RecordTimestamp.MaxMs ? ms
-        : throw Error(line, $"\"{member}\" must be milliseconds, {RecordTimestamp.MaxMs} is their end");
+        : throw Error(line, $"\"{member}\" must be at most {RecordTimestamp.MaxMs} milliseconds");
 
     private long? Number(JsonElement json, string member, long line, long max = long.MaxValue) =>
         !json.TryGetProperty(member, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) && number >= 0 && number <= max ? number
-        : throw Error(line, $"\"{member}\" must be a whole number, 0 or more; {Form}");
+        : throw Error(line, $"\"{member}\" must be a non-negative integer. {Form}");
 
     // As Kafka gave it: a record may carry any number there, and what becomes of it is to be seen.
     private long? Timestamp(JsonElement json, string member, long line) =>
         !json.TryGetProperty(member, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number
-        : throw Error(line, $"\"{member}\" must be a whole number; {Form}");
+        : throw Error(line, $"\"{member}\" must be an integer. {Form}");
 
     private TraceInputException Error(long line, string what) => new($"{name}:{line}: {what}");
 }

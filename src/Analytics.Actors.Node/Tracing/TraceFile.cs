@@ -101,19 +101,19 @@ internal static class TraceFile
         var station = Text(answer, "station", where);
         var outcome = answer.TryGetProperty("error", out var error)
             ? new CallOutcome(CallOutcomeKind.Error, default, error.ToString())
-            : !answer.TryGetProperty("result", out var result) ? throw new TraceInputException($"{where}: an answer has \"result\" or \"error\"")
+            : !answer.TryGetProperty("result", out var result) ? throw new TraceInputException($"{where}: \"answer\" must contain \"result\" or \"error\"")
             : result.ValueKind == JsonValueKind.Null ? new CallOutcome(CallOutcomeKind.Nothing, default, "")
             : result.ValueKind != JsonValueKind.Object ? throw new TraceInputException($"{where}: \"result\" must be an object or null")
             : new CallOutcome(CallOutcomeKind.Result, Encoding.UTF8.GetBytes(result.GetRawText()), "");
         if (outcome.Kind == CallOutcomeKind.Result && ModuleResult.Validate(outcome.Json.Span) is { } problem)
             throw new TraceInputException($"{where}: {problem}");
         if (!runner.SupplyOutcome(module, station, outcome))
-            throw new TraceInputException($"{where}: no call of {module} for station {station} waits for an answer");
+            throw new TraceInputException($"{where}: module {module} has no pending call for station {station}");
     }
 
     private static string Text(JsonElement answer, string name, string where) =>
-        answer.ValueKind != JsonValueKind.Object ? throw new TraceInputException($"{where}: \"answer\" must be an object; {RecordedLines.Form}")
+        answer.ValueKind != JsonValueKind.Object ? throw new TraceInputException($"{where}: \"answer\" must be an object. {RecordedLines.Form}")
         : answer.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
             ? value.GetString()!
-            : throw new TraceInputException($"{where}: \"{name}\" must be text; {RecordedLines.Form}");
+            : throw new TraceInputException($"{where}: \"{name}\" must be a string. {RecordedLines.Form}");
 }

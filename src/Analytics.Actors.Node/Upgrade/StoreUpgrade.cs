@@ -53,7 +53,7 @@ internal sealed class StoreUpgrade(
             if (!await MigrateResultsAsync(shards, topic, counts.GetValueOrDefault(topic.Name), cancellation).ConfigureAwait(false)) return null;
         if (!await CommitAsync(shards, true, cancellation).ConfigureAwait(false)) return null;
         var change = new ConfigurationChange(settings.ConfigurationVersion, settings.Pipeline.Text, node, now.ToUnixTimeMilliseconds(),
-            "upgrade: results stay in their stations", Reroutes: true);
+            "upgrade: deliver module results within the station instead of through Kafka", Reroutes: true);
         return (await store.ApplyConfigurationAsync(change, cancellation).ConfigureAwait(false)).Current;
     }
 
@@ -75,7 +75,7 @@ internal sealed class StoreUpgrade(
                 // The partition may hold outcomes that exist nowhere else.
                 if (from is not null)
                     throw new BrokerUnavailableException(
-                        $"the brokers do not name {partition}, which has to be read once after the upgrade: does this user have the rights Describe and Read?");
+                        $"The upgrade must read {partition} once, but the brokers do not list it. Check that this user has the Describe and Read ACLs.");
                 continue;
             }
 
@@ -128,12 +128,13 @@ internal sealed class StoreUpgrade(
 
     private async Task<LogRange> RangeOfAsync(TopicPartition partition) =>
         (await lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [partition] = null }).ConfigureAwait(false)).TryGetValue(partition, out var facts)
-            ? facts.Log : throw new BrokerUnavailableException($"nothing is known of {partition} yet");
+            ? facts.Log : throw new BrokerUnavailableException($"The offsets of {partition} are not available yet.");
 
     private long ClampOffset(LogRange range, TopicPartition partition, LegacyShard shard, long from)
     {
         if (!range.Contains(from))
-            warn($"{partition} holds the offsets {range}, and shard {shard.Id} had read it up to {from}: what an earlier release wrote between is lost");
+            warn($"Shard {shard.Id} had consumed {partition} up to offset {from}, but the log has offsets {range}. "
+                + "The records that the earlier release wrote in the gap are lost.");
         return Math.Clamp(from, range.Low, range.High);
     }
 
@@ -144,7 +145,7 @@ internal sealed class StoreUpgrade(
         using var producer = PartitionProducer.WithoutGaps(kafka, BatchBytes, log);
         var outcomes = waiting.ConvertAll(entry => Send(producer, entry));
         if (!await Task.Run(() => producer.Flush(SendLimit), cancellation).ConfigureAwait(false))
-            throw new BrokerUnavailableException($"{waiting.Count} results of shard {shard.Id} could not be sent within {SendLimit.TotalSeconds:0} s");
+            throw new BrokerUnavailableException($"Cannot send {waiting.Count} results of shard {shard.Id} within {SendLimit.TotalSeconds:0} s.");
         foreach (var destination in waiting.Select((entry, index) => (Entry: entry, Outcome: outcomes[index].Result)).GroupBy(one => one.Entry.Destination))
         {
             // An entry that its topic rejects stays in the shard's outbox, together with all later entries.

@@ -48,7 +48,7 @@ internal sealed partial class PostgreSqlAddress
     public static PostgreSqlAddress Parse(string text)
     {
         var settings = text.Contains("://", StringComparison.Ordinal) ? FromUrl(text) : FromConnectionString(text);
-        if (string.IsNullOrEmpty(settings.Host)) throw new FormatException("it names no host");
+        if (string.IsNullOrEmpty(settings.Host)) throw new FormatException("the host is missing");
         return new PostgreSqlAddress(settings);
     }
 
@@ -89,7 +89,7 @@ internal sealed partial class PostgreSqlAddress
     private static NpgsqlConnectionStringBuilder FromUrl(string text)
     {
         if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url.Scheme is not ("postgres" or "postgresql"))
-            throw new FormatException("it is not a URL that begins with postgres://");
+            throw new FormatException("the value is not a valid postgres:// URL");
         var settings = new NpgsqlConnectionStringBuilder();
         if (url.Host.Length > 0) settings.Host = Uri.UnescapeDataString(url.IdnHost);
         if (url.Port > 0) settings.Port = url.Port;
@@ -102,7 +102,7 @@ internal sealed partial class PostgreSqlAddress
 
         foreach (var option in url.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (option.Split('=', 2) is not [var name, var value]) throw new FormatException("its options must be NAME=VALUE, joined by &");
+            if (option.Split('=', 2) is not [var name, var value]) throw new FormatException("URL options must have the form NAME=VALUE, separated by &");
             Set(settings, Uri.UnescapeDataString(name), Uri.UnescapeDataString(value));
         }
 
@@ -112,7 +112,7 @@ internal sealed partial class PostgreSqlAddress
     private static void Set(NpgsqlConnectionStringBuilder settings, string name, string value)
     {
         var key = LibpqNames.GetValueOrDefault(name) ?? name.Replace("_", "", StringComparison.Ordinal);
-        if (!settings.ContainsKey(key)) throw new FormatException("one of its options has a name that neither libpq nor Npgsql knows");
+        if (!settings.ContainsKey(key)) throw new FormatException("the URL has an option that is unknown to both libpq and Npgsql");
         try
         {
             // libpq writes verify-full and read-write where Npgsql's own values have no hyphen or have one.
@@ -120,7 +120,7 @@ internal sealed partial class PostgreSqlAddress
         }
         catch (Exception wrong) when (wrong is ArgumentException or FormatException or InvalidCastException or OverflowException)
         {
-            throw new FormatException($"its option {key} has a value that is not allowed there");
+            throw new FormatException($"the option {key} has an invalid value");
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed partial class PostgreSqlAddress
         catch (Exception wrong) when (wrong is ArgumentException or FormatException or InvalidCastException or OverflowException or KeyNotFoundException)
         {
             // The library's message may repeat what it could not read.
-            throw new FormatException("it is not a connection string that Npgsql understands (Host=...;Port=...;Database=...;Username=...;Password=...)");
+            throw new FormatException("the value is not a valid Npgsql connection string (Host=...;Port=...;Database=...;Username=...;Password=...)");
         }
     }
 }

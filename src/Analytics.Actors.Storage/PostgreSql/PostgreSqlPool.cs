@@ -58,7 +58,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
             settings.Host = name;
             var builder = new NpgsqlDataSourceBuilder(settings.ConnectionString);
             builder.UsePhysicalConnectionInitializer(
-                _ => throw new NotSupportedException("Connections are opened by OpenAsync."),
+                _ => throw new NotSupportedException("Connections must be opened with OpenAsync."),
                 async connection =>
                 {
                     var session = new PostgreSqlSession(connection, name);
@@ -91,7 +91,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
             }
         }
 
-        throw new NpgsqlException($"none of its hosts can be used: {string.Join("; ", failures)}");
+        throw new NpgsqlException($"no host is available: {string.Join("; ", failures)}");
     }
 
     /// <summary>Discards the pooled connections after their host has become read-only. The next connection looks for the new primary.</summary>
@@ -115,7 +115,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw new TimeoutException($"no connection within {openingLimit.TotalSeconds:0} s");
+            throw new TimeoutException($"the connection timed out after {openingLimit.TotalSeconds:0} s");
         }
     }
 }

@@ -42,7 +42,8 @@ internal static partial class PostgreSqlPrograms
             await copied.ConfigureAwait(false);
             await process.WaitForExitAsync(cancellation).ConfigureAwait(false);
             if (process.ExitCode != 0)
-                throw new StoreRefusedException($"{address}: {name} ended with {process.ExitCode}: {(await errors.ConfigureAwait(false)).Trim()}");
+                throw new StoreRefusedException(
+                    $"{name} exited with code {process.ExitCode} for {address}: {(await errors.ConfigureAwait(false)).Trim()}");
         }
         finally
         {
@@ -59,9 +60,9 @@ internal static partial class PostgreSqlPrograms
             found.Add((path, await VersionOfAsync(path, cancellation).ConfigureAwait(false)));
         return found.Where(program => program.Version >= server).OrderBy(program => program.Version).Select(program => program.Path).FirstOrDefault()
             ?? throw new StoreRefusedException(
-            $"{address} runs PostgreSQL {server}: this takes {name} of that version or a later one; here "
-                + $"is {(found.Count == 0 ? "none" : $"{found.Max(program => program.Version)}")}. "
-            + $"On Debian: apt-get install postgresql-client-{server}, from PostgreSQL's own packages (apt.postgresql.org) where Debian's do not have it.");
+            $"{name} {server} or later is required, because {address} runs PostgreSQL {server} "
+                + $"(latest installed version: {(found.Count == 0 ? "none" : $"{found.Max(program => program.Version)}")}). "
+            + $"On Debian, run \"apt-get install postgresql-client-{server}\". If Debian does not have this package, add the repository apt.postgresql.org.");
     }
 
     private static async Task<int> VersionOfAsync(string path, CancellationToken cancellation)

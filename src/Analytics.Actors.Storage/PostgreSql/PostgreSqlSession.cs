@@ -102,7 +102,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         Lock($"SELECT pg_advisory_xact_lock({SchemaLock})");
         var encoding = (await ReadAsync("SHOW server_encoding", row => row.Text(0)).ConfigureAwait(false)).Single();
         if (encoding == "UTF8") return;
-        throw new StoreRefusedException($"{place} has the encoding {encoding}, which cannot hold every text. Make one with the encoding UTF8.");
+        throw new StoreRefusedException($"The encoding of {place} is {encoding}, which cannot store all characters. Create a database with the encoding UTF8.");
     }
 
     public override async ValueTask RequireUnusedAsync(bool mayForce)
@@ -179,7 +179,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
         catch (Exception failure)
         {
-            throw new CommitOutcomeUnknownException($"{place}: COMMIT failed ({Explain(failure)}); whether it took place is unknown.", failure);
+            throw new CommitOutcomeUnknownException($"COMMIT failed in {place}, and the transaction's outcome is unknown: {Explain(failure)}", failure);
         }
         finally
         {
@@ -187,7 +187,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
 
         if (warning is not null)
-            throw new CommitOutcomeUnknownException($"{place}: COMMIT was answered with a warning ({warning}); whether it will last is unknown.");
+            throw new CommitOutcomeUnknownException($"COMMIT returned a warning in {place}, so the transaction may not be durable: {warning}");
     }
 
     // Nodes are known by the name under which they connect, which is this session's too.

@@ -20,7 +20,7 @@ internal static class SqliteBackups
     public static async Task<bool> RestoreAsync(string copy, string path, SqliteStoreOptions options)
     {
         if (!await IsSoundAsync(copy, async session => await Schema.ReadVersionAsync(session).ConfigureAwait(false) > 0).ConfigureAwait(false))
-            throw new StoreRefusedException($"This is no backup of a SQLite store; nothing was changed in {path}.");
+            throw new StoreRefusedException($"The file is not a backup of a SQLite store. {path} was not changed.");
         // Whoever is alone with a file folds its log into it when he leaves. One that is broken may have to give way to its backup.
         if (File.Exists(path)) await IsSoundAsync(path, session => session.WriteAsync(_ => ValueTask.FromResult(true)), alone: true).ConfigureAwait(false);
         foreach (var ending in (string[])["-wal", "-shm"]) File.Delete(path + ending);

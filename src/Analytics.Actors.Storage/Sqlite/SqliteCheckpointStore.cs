@@ -151,7 +151,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
                     var result = await work(writer.Session).ConfigureAwait(false);
                     anchor ??= OpenAnchor();
                     if (DetectMovedFile() is { } elsewhere)
-                        throw new CommitOutcomeUnknownException($"{elsewhere} Whether the transaction will be found again is unknown.");
+                        throw new CommitOutcomeUnknownException($"{elsewhere} The transaction may not be durable.");
                     return result;
                 }
                 catch (Exception failure)
@@ -214,7 +214,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new StoreUnavailableException($"The directory of {path} cannot be made: {failure.Message}", failure);
+            throw new StoreUnavailableException($"Cannot create the directory for {path}: {failure.Message}", failure);
         }
         // A file that disappears later is not made anew: it would be an empty one.
         return SqliteSession.Open(path, options, readOnly: false, creates: anchor is null);
@@ -237,13 +237,13 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
     private string? DetectMovedFile()
     {
         if (anchor is not { } opened) return null;
-        const string Remedy = "Nothing is read or written until it is back; a restart would go on with what is there now.";
+        const string Remedy = "Reads and writes are suspended until the file is put back. A restart would use whatever is at that path.";
         if (opened.HasMoved) return $"{path} was moved, deleted or replaced by another file while it was in use. {Remedy}";
-        return File.Exists(path + "-wal") ? null : $"{path}-wal, which holds the newest transactions, was moved or deleted while it was in use. {Remedy}";
+        return File.Exists(path + "-wal") ? null : $"{path}-wal, which contains the latest transactions, was moved or deleted while it was in use. {Remedy}";
     }
 
     private Exception Unavailable(SqliteException failure) => failure.SqliteErrorCode == raw.SQLITE_NOTADB
-        ? new StoreRefusedException($"{path} is not a SQLite database. Give the path of a new file, or of one that this system made.")
+        ? new StoreRefusedException($"{path} is not a SQLite database. Specify the path of a new file or of an existing store.")
         : new StoreUnavailableException($"{path}: {failure.Message}", failure);
 
     private void RequireFile()

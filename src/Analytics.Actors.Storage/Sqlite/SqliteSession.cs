@@ -157,7 +157,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         catch (SqliteException failure)
         {
             if (failure.SqliteErrorCode == raw.SQLITE_BUSY && TransactionIsOpen && RollBack()) throw;
-            throw new CommitOutcomeUnknownException($"{Location}: COMMIT failed ({failure.Message}); whether it took place is unknown.", failure);
+            throw new CommitOutcomeUnknownException($"COMMIT failed in {Location}, and the transaction's outcome is unknown: {failure.Message}", failure);
         }
     }
 

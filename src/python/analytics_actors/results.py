@@ -36,7 +36,7 @@ def _object(result: Any) -> Any:
         converted = None
     if isinstance(converted, dict):
         return converted
-    raise TypeError(f"the module returned {_name(result)}; it must be a dict, a dataclass, or None for no result")
+    raise TypeError(f"the module returned {_name(result)}. Return a dict, a dataclass, or None for no result")
 
 
 def _convert(value: Any) -> Any:
@@ -63,7 +63,7 @@ def _convert(value: Any) -> Any:
         return int(value) if value == value.to_integral_value() else float(value)
     if hasattr(value, "items") and callable(value.items):
         return dict(value.items())
-    raise TypeError(f"the module returned {_name(value)} somewhere in its result, which is no JSON")
+    raise TypeError(f"the module's result contains {_name(value)}, which is not JSON serializable")
 
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
@@ -89,7 +89,7 @@ _quick = _Quick()
 
 def _plain(value: Any, where: str, depth: int) -> Any:
     if depth > DEPTH_MAX:
-        raise ValueError(f"{where} is deeper than {DEPTH_MAX} levels")
+        raise ValueError(f"{where} is nested more than {DEPTH_MAX} levels deep")
     if value is None or isinstance(value, (bool, int)):
         return value
     if isinstance(value, float):
@@ -98,7 +98,7 @@ def _plain(value: Any, where: str, depth: int) -> Any:
         try:
             value.encode()
         except UnicodeEncodeError:
-            raise ValueError(f"{where} holds a text with half a surrogate pair") from None
+            raise ValueError(f"{where} contains a string with an unpaired surrogate") from None
         return value
     if isinstance(value, dict):
         return {_key(key): _plain(inner, _key(key), depth + 1) for key, inner in value.items()}
@@ -109,10 +109,10 @@ def _plain(value: Any, where: str, depth: int) -> Any:
 
 def _key(key: Any) -> str:
     if isinstance(key, str):
-        return _plain(key, "a member's name", 0)
+        return _plain(key, "a field name", 0)
     if isinstance(key, tuple):
         return ".".join(_key(part) for part in key)
-    plain = _plain(key, "a member's name", 0)
+    plain = _plain(key, "a field name", 0)
     return plain if isinstance(plain, str) else json.dumps(plain)
 
 

@@ -9,7 +9,7 @@ import typing
 from typing import Any, Callable, Dict, Mapping, Optional, Union
 
 NAMES: Dict[Any, str] = {
-    int: "a whole number", float: "a number", str: "text", bool: "true or false",
+    int: "an integer", float: "a number", str: "a string", bool: "true or false",
     list: "a list, [ ... ]", dict: "an object, { ... }", type(None): "null",
 }
 
@@ -28,7 +28,7 @@ def declared(function: Callable[..., Any]) -> Any:
     try:
         return eval(annotation, getattr(target, "__globals__", {}))
     except Exception as wrong:
-        raise SettingsError(f"settings: their annotation {annotation} means nothing when the module runs: {wrong}") from None
+        raise SettingsError(f"settings: cannot resolve the type annotation {annotation} at run time: {wrong}") from None
 
 
 def build(declaration: Any, given: Mapping[str, Any], tables: Mapping[str, Any]) -> Any:
@@ -48,15 +48,15 @@ def _of_class(declaration: Any, given: Mapping[str, Any], path: str) -> Any:
         if name in fields:
             continue
         near = difflib.get_close_matches(name, fields, 1)
-        hint = f"did you mean \"{near[0]}\"?" if near else f"known: {', '.join(fields) or 'none'}"
-        raise SettingsError(f"{path}.{name}: the module knows no such setting; {hint}")
+        hint = f"Did you mean \"{near[0]}\"?" if near else f"Valid settings: {', '.join(fields) or 'none'}"
+        raise SettingsError(f"{path}.{name}: unknown setting. {hint}")
     types = typing.get_type_hints(declaration)
     values = {}
     for name, field in fields.items():
         if name in given:
             values[name] = _of_type(types.get(name, Any), given[name], f"{path}.{name}")
         elif field.default is dataclasses.MISSING and field.default_factory is dataclasses.MISSING:
-            raise SettingsError(f"{path}.{name}: is missing; it must be {_describe(types.get(name, Any))}")
+            raise SettingsError(f"{path}.{name}: is required and must be {_describe(types.get(name, Any))}")
     try:
         return declaration(**values)
     except (TypeError, ValueError) as wrong:
@@ -95,7 +95,7 @@ def _of_type(wanted: Any, value: Any, path: str) -> Any:
             return wanted(value) if callable(wanted) else value
         except (TypeError, ValueError):
             # Without the value, which may be a secret.
-            raise SettingsError(f"{path}: must be something that {_describe(wanted)} can be made of") from None
+            raise SettingsError(f"{path}: cannot be converted to {_describe(wanted)}") from None
     elif isinstance(value, wanted):
         return value
     raise SettingsError(f"{path}: must be {_describe(wanted)}")

@@ -66,7 +66,7 @@ def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-co
         lines = "\n".join(json.dumps(_whole(record, number)) for number, record in enumerate(records))
     done = subprocess.run(command, input=lines, capture_output=True, encoding="utf-8", check=False)
     if done.returncode != 0:
-        raise RuntimeError(f"{program} trace: {done.stderr.strip()}")
+        raise RuntimeError(f"{program} trace failed: {done.stderr.strip()}")
     return Run([json.loads(line) for line in done.stdout.splitlines()])
 
 
@@ -83,4 +83,4 @@ def _program(pipeline: Path) -> str:
     for folder in [*pipeline.resolve().parents, Path.cwd(), *Path.cwd().parents]:
         if os.access(folder / "analytics", os.X_OK) and (folder / "analytics").is_file():
             return str(folder / "analytics")
-    raise FileNotFoundError("there is no program analytics on the path, or above the pipeline file: name it in the environment variable ANALYTICS")
+    raise FileNotFoundError("Cannot find the analytics program on PATH or above the pipeline file. Set the environment variable ANALYTICS to its path.")

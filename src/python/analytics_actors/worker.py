@@ -236,8 +236,8 @@ def meant(name: str, folders: List[str]) -> str:
     own = [entry[:-3] for folder in folders if os.path.isdir(folder) for entry in os.listdir(folder) if entry.endswith(".py")]
     near = difflib.get_close_matches(name, own, n=1, cutoff=0.8)
     if near:
-        return f"there is no {name}.py in {' or '.join(folders)}, but {near[0]}.py"
-    return f"{sys.executable} was asked: install it there, or name another Python by \"python\" of the module, or code.pythons of the node"
+        return f"{name}.py was not found in {' or '.join(folders)}. Did you mean {near[0]}.py?"
+    return f"install the package for {sys.executable}, or select another interpreter with the module's \"python\" or the node's code.pythons"
 
 
 def find(place: str, name: str) -> Any:
@@ -247,13 +247,13 @@ def find(place: str, name: str) -> Any:
     for part in name.split("."):
         if not hasattr(found, part):
             own = [name for name, value in vars(module).items() if callable(value) and getattr(value, "__module__", None) == place]
-            raise AttributeError(f"{place} has no {part}; there {'are' if len(own) > 1 else 'is'} {', '.join(own[:20]) or 'no function'}")
+            raise AttributeError(f"{place} has no attribute {part}. Available functions: {', '.join(own[:20]) or 'none'}")
         found = getattr(found, part)
         # Whoever names a module's function may choose among what its file offers, not among all that it imports.
         if inspect.ismodule(found):
-            raise TypeError(f"{place}:{name} is no function of that file: {part} is a module")
+            raise TypeError(f"{place}:{name} is not a function of that file, because {part} is an imported module")
     if not callable(found):
-        raise TypeError(f"{place}:{name} is no function")
+        raise TypeError(f"{place}:{name} is not a function")
     return found
 
 
@@ -277,10 +277,10 @@ def bind(function: Callable[..., Any], settings: Optional[Dict[str, Any]], table
             signature.bind("", {}, **({"settings": None} if takes_settings else {}))
         except TypeError as wrong:
             raise TypeError(
-                f"{getattr(function, '__name__', 'the module')}{signature} cannot be called with (station_id, module_input): {wrong}; "
-                "a module takes these two, and settings= where it has some") from None
+                f"{getattr(function, '__name__', 'the module')}{signature} cannot be called with (station_id, module_input): {wrong}. "
+                "A module must accept these two arguments, and the keyword argument settings if it has settings") from None
     if settings and not takes_settings:
-        raise SettingsError(f"settings: the module takes none: {getattr(function, '__name__', 'it')} has no parameter \"settings\"")
+        raise SettingsError(f"settings: the module does not accept settings, because {getattr(function, '__name__', 'it')} has no parameter \"settings\"")
     is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
     if not takes_settings:
 
