@@ -43,9 +43,9 @@ public sealed class StationGuidance : SynchronousModule
         [
             SparePower(load, input),
             Reason.Of("free-guns", GunPoints, 1 - utilisation,
-                share => $"{Percent(1 - share)} of the gun hours of the window were in use", "use of the guns is not known"),
+                share => $"gun utilization in the window was {Percent(1 - share)}", "gun utilization is unknown"),
             Reason.Of("idle-equipment", EquipmentPoints, 1 - atWork,
-                share => $"{Percent(1 - share)} of the power equipment is at work", "work of the power equipment is not known"),
+                share => $"{Percent(1 - share)} of the power equipment is active", "the state of the power equipment is unknown"),
             FreedGuns(TolerantInput.Element(input, "car_order")),
         ];
 
@@ -73,13 +73,13 @@ public sealed class StationGuidance : SynchronousModule
         double? spare = load is { } kw && capacity is { } full ? 1 - Math.Clamp(kw / full, 0, 1) : null;
         return Reason.Of("spare-power", PowerPoints, spare,
             _ => string.Create(CultureInfo.InvariantCulture, $"{load:0.#} kW of {capacity:0.#} kW are expected in the next {HoursAhead} hours"),
-            "the coming load or the station's power is not known");
+            "the load forecast or the station's capacity is unknown");
     }
 
     private static Reason FreedGuns(JsonElement orders)
     {
         const string code = "guns-just-freed";
-        if (orders.ValueKind != JsonValueKind.Array) return Reason.Unknown(code, OrderPoints, "no orders are known");
+        if (orders.ValueKind != JsonValueKind.Array) return Reason.Unknown(code, OrderPoints, "no charging orders are available");
         var guns = new HashSet<string>(StringComparer.Ordinal);
         foreach (var order in TolerantInput.Items(orders))
         {
@@ -88,7 +88,7 @@ public sealed class StationGuidance : SynchronousModule
         }
 
         return Reason.Of(code, OrderPoints, Math.Min(1, guns.Count * PointsPerFreedGun / OrderPoints),
-            _ => string.Create(CultureInfo.InvariantCulture, $"{guns.Count} guns came free with the newest orders"), "");
+            _ => string.Create(CultureInfo.InvariantCulture, $"{guns.Count} guns became available after the latest charging orders"), "");
     }
 
     private static double? NextLoad(ModuleInput input)

@@ -478,7 +478,7 @@ internal sealed class BatchRegister(
         LateOutcomes++;
         outputs.Raise(new OutcomeLate(outputs.Shard, answer.Module, answer.BatchId, answer.Station));
         if (answer.Outcome != Outcome.Result) return;
-        var reason = new Rejection("late-answer", $"{answer.Module} answered too late: its batch {answer.BatchId} was over");
+        var reason = new Rejection("late-answer", $"The result of module {answer.Module} arrived too late. Batch {answer.BatchId} had already closed.");
         outputs.Reject(DeadLetter.Of(source, answer.Offset, 0, answer.Station, reason, answer.Result.Memory, nowMs));
     }
 

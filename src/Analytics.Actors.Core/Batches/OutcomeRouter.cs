@@ -24,7 +24,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         if (result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096)
         {
             outcome = Outcome.Error;
-            reason = $"the result has {result.Length} bytes; at most {settings.RecordBytesMax - 4096} can be sent (maxRecordBytes)";
+            reason = $"the result is {result.Length} bytes, which exceeds the limit of {settings.RecordBytesMax - 4096} bytes (maxRecordBytes)";
             result = default;
         }
 

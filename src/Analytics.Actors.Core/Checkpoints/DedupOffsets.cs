@@ -51,7 +51,7 @@ internal sealed class DedupOffsets
                 Of(state.Log, new SourcePartition(topic, int.Parse(incarnation, invariant), int.Parse(partition, invariant))),
             ["o", var topic, var store, var shard, var partition] =>
                 Of(state.Log, new OriginStream(store, new ShardId(int.Parse(shard, invariant)), topic, int.Parse(partition, invariant))),
-            _ => throw new InvalidDataException($"A stored mark has an unknown source '{state.Source}'."),
+            _ => throw new InvalidDataException($"A stored deduplication offset has an unknown source '{state.Source}'."),
         };
         mark.Restore(state.Highest, state.AppliedCount, state.AppliedHash);
     }

@@ -280,8 +280,8 @@ internal sealed class StoreRefusedException(string message) : Exception(message)
 {
     /// <param name="database">The name of the database in messages.</param>
     public static StoreRefusedException ShardCountMismatch(string database, int stored, int given) => new(
-        $"{database} has {stored} shards and is opened with {given}. Set \"shards\" to {stored} in the node's configuration; or stop all nodes, and change "
-            + $"the store: analytics store reshard {given}");
+        $"{database} has {stored} shards, but the node is configured for {given}. Set \"shards\" to {stored} in the node configuration, "
+        + $"or stop all nodes and run \"analytics store reshard {given}\".");
 }
 
 /// <summary>Nodes of an incompatible release are using the store. It can be opened after they have stopped.</summary>

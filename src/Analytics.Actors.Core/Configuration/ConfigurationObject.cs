@@ -23,7 +23,7 @@ internal sealed class ConfigurationObject
         foreach (var member in element.EnumerateObject())
         {
             if (members.TryAdd(member.Name, member.Value)) continue;
-            problems.Add(ConfigurationProblems.Join(path, member.Name), ConfigurationProblems.Show(member.Value), "this key is written twice; write it once");
+            problems.Add(ConfigurationProblems.Join(path, member.Name), ConfigurationProblems.Show(member.Value), "duplicate key. Specify it only once");
         }
     }
 
@@ -120,19 +120,19 @@ internal sealed class ConfigurationValue
 
     /// <summary>Reports that this value violates a rule.</summary>
     public void Reject(string rule) =>
-        problems.AddFrom(text?.Origin ?? problems.File, Path, Display, Kind == JsonValueKind.Null ? $"{rule} (leave the key out for the default)" : rule);
+        problems.AddFrom(text?.Origin ?? problems.File, Path, Display, Kind == JsonValueKind.Null ? $"{rule} (omit the key to use the default)" : rule);
 
     /// <summary>Warns if a field name closely resembles a keyword that is also valid here, because the name is probably a typo.</summary>
     public void WarnIfNearKeyword(string name, params string[] keywords)
     {
         if (NearestName.Find(name.Trim(), keywords, most: 1) is { } keyword)
-            problems.Warn(Path, Display, $"is taken for the name of a member; did you mean \"{keyword}\"?");
+            problems.Warn(Path, Display, $"is interpreted as a field name. Did you mean \"{keyword}\"?");
     }
 
-    public string? Text(string what = "text", int lengthMax = TextLengthMax)
+    public string? Text(string what = "a string", int lengthMax = TextLengthMax)
     {
         if (TryString(out var content) && content.Length > 0 && content.Length <= lengthMax) return content;
-        Reject($"must be {what}, 1 to {lengthMax} characters");
+        Reject($"must be {what} (1 to {lengthMax} characters)");
         return null;
     }
 
@@ -144,7 +144,7 @@ internal sealed class ConfigurationValue
             if (number >= min && number <= max) return number;
         }
 
-        Reject($"must be a whole number from {min.ToString(CultureInfo.InvariantCulture)} to {max.ToString(CultureInfo.InvariantCulture)}");
+        Reject($"must be an integer from {min.ToString(CultureInfo.InvariantCulture)} to {max.ToString(CultureInfo.InvariantCulture)}");
         return null;
     }
 
@@ -172,10 +172,10 @@ internal sealed class ConfigurationValue
     public long? Duration(bool zeroAllowed = false)
     {
         if (TryString(out var content) && DurationText.TryParse(content, out var ms) && (ms > 0 || zeroAllowed)) return ms;
-        var range = zeroAllowed ? "not below zero" : "above zero";
+        var range = zeroAllowed ? "non-negative" : "positive";
         Reject(Kind == JsonValueKind.Number
-            ? $"must be a duration {range}, with its unit: {DurationText.Form}, not a bare number"
-            : $"must be a duration {range}: {DurationText.Form}");
+            ? $"must be a {range} duration, not a bare number: {DurationText.Form}"
+            : $"must be a {range} duration: {DurationText.Form}");
         return null;
     }
 
@@ -229,7 +229,7 @@ internal sealed class ConfigurationValue
         var texts = new OrderedDictionary<string, ConfigurationValue>(StringComparer.Ordinal);
         foreach (var entry in List($"a list of {what}s") ?? [])
         {
-            if (entry.Text($"a {what}") is { } content && !texts.TryAdd(content, entry)) entry.Reject("is named twice; name it once");
+            if (entry.Text($"a {what}") is { } content && !texts.TryAdd(content, entry)) entry.Reject("is listed twice. Remove the duplicate");
         }
 
         return [.. texts.Select(pair => (pair.Key, pair.Value))];

@@ -18,7 +18,7 @@ internal static class ConfigurationText
         if (utf8.Span.StartsWith("\uFEFF"u8)) utf8 = utf8[3..];
         if (!Utf8.IsValid(utf8.Span))
         {
-            problems.Add("(file)", "", "must be text in UTF-8");
+            problems.Add("(file)", "", "must be UTF-8 text");
             return null;
         }
 
@@ -35,7 +35,7 @@ internal static class ConfigurationText
             var text = Encoding.UTF8.GetString(utf8.Span);
             var (line, column) = Place(exception, text);
             var shown = problems.Mask is null ? LineOf(text, line).Trim().ToString() : "";
-            problems.Add($"line {line}, column {column}", shown, $"must be JSON (// comments are allowed): {Reason(exception, text)}");
+            problems.Add($"line {line}, column {column}", shown, $"must be valid JSON (// comments are allowed): {Reason(exception, text)}");
             return null;
         }
     }
@@ -58,7 +58,7 @@ internal static class ConfigurationText
             {
                 var line = utf8[..(int)reader.TokenStartIndex].Count((byte)'\n') + 1;
                 var shown = problems.Mask is null ? LineOf(Encoding.UTF8.GetString(utf8), line).Trim().ToString() : "";
-                problems.Add($"line {line}", shown, "must be valid text: an escaped half of a surrogate pair stands alone");
+                problems.Add($"line {line}", shown, "must be valid Unicode, but a string contains an unpaired surrogate escape");
                 return false;
             }
         }
@@ -89,7 +89,7 @@ internal static class ConfigurationText
         var reason = place < 0 ? message : message[..place];
         return LineOf(text, Place(failure, text).Line).IndexOfAny('“', '”') < 0
             ? reason
-            : $"{reason} The line has quotes of a word processor (“ ”), which end no text: write \"";
+            : $"{reason} The line contains typographic quotes (“ ”), which do not delimit a string. Replace them with straight quotes (\").";
     }
 
     private static ReadOnlySpan<char> LineOf(ReadOnlySpan<char> text, int line)

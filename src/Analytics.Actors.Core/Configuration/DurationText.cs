@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Configuration;
 internal static class DurationText
 {
     /// <summary>What a duration must look like, for messages.</summary>
-    public const string Form = "text of a number and a unit (ms, s, min, h, d), such as \"500ms\", \"2s\", \"10min\", \"1h\" or \"35d\"";
+    public const string Form = "a string with a number and a unit (ms, s, min, h, d), such as \"500ms\", \"2s\", \"10min\", \"1h\" or \"35d\"";
 
     /// <summary>The longest duration: what is longer is a slip of the pen, and sums of times must not overflow.</summary>
     private const long MsMax = 36_500L * 86_400_000;

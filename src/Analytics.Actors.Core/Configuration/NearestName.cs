@@ -37,7 +37,7 @@ internal static class NearestName
 
     /// <summary>A sentence's end that suggests the nearest name, or nothing.</summary>
     public static string Suggest(string name, IEnumerable<string> known) =>
-        Find(name, known) is { } nearest ? $"; did you mean \"{nearest}\"?" : "";
+        Find(name, known) is { } nearest ? $". Did you mean \"{nearest}\"?" : "";
 
     // One edit leaves all as it is before and behind it. There may be a hundred thousand candidates.
     private static bool MayBeOneEdit(string left, string right)

@@ -65,25 +65,25 @@ public readonly struct ModuleResult
     /// </summary>
     internal static string? Validate(ReadOnlySpan<byte> json)
     {
-        if (!System.Text.Unicode.Utf8.IsValid(json)) return "the module returned something that is not UTF-8";
+        if (!System.Text.Unicode.Utf8.IsValid(json)) return "the module result is not valid UTF-8";
         // The fast scanner accepts valid results. The slower reader below produces the error message.
         if (json is [(byte)'{', ..] && Records.Json.JsonScanner.SkipValue(json, 0, LevelsMax) == json.Length) return null;
         var reader = new System.Text.Json.Utf8JsonReader(json, new() { MaxDepth = LevelsMax });
         try
         {
             if (!reader.Read() || reader.TokenType != System.Text.Json.JsonTokenType.StartObject)
-                return "the module returned something that is not a JSON object";
+                return "the module result is not a JSON object";
             while (reader.Read())
             {
                 if (reader.ValueIsEscaped && Records.Json.JsonText.HasLoneSurrogate(reader.ValueSpan))
-                    return "the module returned a text with half a surrogate pair";
+                    return "the module result contains a string with an unpaired surrogate";
             }
 
             return null;
         }
         catch (System.Text.Json.JsonException failure)
         {
-            return $"the module returned something that is not a JSON object: {failure.Message}";
+            return $"the module result is not a JSON object: {failure.Message}";
         }
     }
 

@@ -93,7 +93,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         IReadOnlyList<CheckpointOutcome> outcomes, long nowMs, List<NodeEffect> effects)
     {
         if (inFlight is not { } checkpoints) return [];
-        if (refusal is not null) effects.Add(new Warn("the store takes checkpoints again"));
+        if (refusal is not null) effects.Add(new Warn("The store is accepting checkpoints again."));
         refusal = null;
         var tookMs = nowMs - lastMs;
         var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
@@ -109,7 +109,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public void ScheduleRetry(string reason, long nowMs, List<NodeEffect> effects)
     {
         if (inFlight is null) return;
-        if (reason != refusal) effects.Add(new Warn($"the store did not take a checkpoint, it is tried again until it does: {reason}"));
+        if (reason != refusal) effects.Add(new Warn($"Cannot write a checkpoint to the store; retrying until it succeeds. Cause: {reason}"));
         refusal = reason;
         RetryMs = nowMs + drawPauseMs();
     }
@@ -119,7 +119,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public List<ShardSlot> Lose(string reason, List<NodeEffect> effects)
     {
         if (inFlight is null) return [];
-        effects.Add(new Warn($"the outcome of a commit is unknown, its shards are taken over again: {reason}"));
+        effects.Add(new Warn($"The outcome of a checkpoint commit is unknown; reloading its shards from the store. Cause: {reason}"));
         return [.. TakeInFlight().Select(SlotOf).OfType<ShardSlot>()];
     }
 

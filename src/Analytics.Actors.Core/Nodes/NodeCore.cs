@@ -210,7 +210,7 @@ internal sealed class NodeCore
             case DeadLettersRequested ordered: CloseDeadLetters(ordered, nowMs); break;
             case StationCommandIssued ordered: Execute(ordered, nowMs, effects); break;
             case TimePassed: PassTime(nowMs, effects); break;
-            default: throw new ArgumentOutOfRangeException(nameof(message), message, "not a message of a node");
+            default: throw new ArgumentOutOfRangeException(nameof(message), message, "Unknown node message type.");
         }
     }
 
@@ -347,7 +347,7 @@ internal sealed class NodeCore
     private void TakeOverLater(TakeOverFailed failed, long nowMs, List<NodeEffect> effects)
     {
         if (!slots.TryGetValue(failed.Shard, out var slot) || slot.Phase != ShardPhase.TakingOver) return;
-        if (slot.LoggedFailure != failed.Reason) effects.Add(new Warn($"taking over shard {failed.Shard} failed, it is tried again: {failed.Reason}"));
+        if (slot.LoggedFailure != failed.Reason) effects.Add(new Warn($"Cannot take over shard {failed.Shard}; retrying. Cause: {failed.Reason}"));
         slot.LoggedFailure = failed.Reason;
         if (slot.IsAssigned) WaitFor(slot, nowMs);
         else Remove(slot, true, effects);
@@ -402,7 +402,7 @@ internal sealed class NodeCore
     private void ScheduleLoadRetry(LoadFailed failed, long nowMs, List<NodeEffect> effects)
     {
         if (SlotOf(failed.Load) is not { } slot) return;
-        effects.Add(new Warn($"stations of shard {slot.Id} could not be read, it is tried again: {failed.Reason}"));
+        effects.Add(new Warn($"Cannot load stations of shard {slot.Id}; retrying. Cause: {failed.Reason}"));
         slot.FailedLoads.Add(failed.Load);
         slot.LoadRetryMs ??= nowMs + DrawPauseMs();
     }

@@ -160,4 +160,4 @@ internal sealed record ReadConfiguration(long Version) : NodeEffect;
 internal record Warn(string Text) : NodeEffect;
 
 /// <summary>Warns that the shard has another owner, or that an operator declared this node down.</summary>
-internal sealed record ShardFenced(ShardId Shard, Epoch Epoch) : Warn($"shard {Shard} was fenced in epoch {Epoch}: another node has taken it over");
+internal sealed record ShardFenced(ShardId Shard, Epoch Epoch) : Warn($"Shard {Shard} was fenced in epoch {Epoch}. Another node has taken it over.");

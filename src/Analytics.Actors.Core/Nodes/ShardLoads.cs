@@ -27,7 +27,7 @@ internal static class ShardLoads
             case LoadPage page:
                 return new PageLoaded(page, await store.ReadPageAsync(load.Shard, page.Kind, page.After, page.Limit, cancellation).ConfigureAwait(false));
             default:
-                throw new ArgumentOutOfRangeException(nameof(load), load, "not a load");
+                throw new ArgumentOutOfRangeException(nameof(load), load, "Unknown load request type.");
         }
     }
 }

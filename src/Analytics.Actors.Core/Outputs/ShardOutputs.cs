@@ -77,7 +77,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         if (value.Length + key.Length + batchId.Length > most)
         {
             var limit = most == settings.RecordBytesMax || most == settings.OutputBytesMax ? "maxRecordBytes" : $"max.message.bytes of {topic}";
-            var reason = new Rejection("upload-too-large", $"the upload has {value.Length} bytes; at most {most} can be sent ({limit})");
+            var reason = new Rejection("upload-too-large", $"The upload is {value.Length} bytes, which exceeds the limit of {most} bytes ({limit}).");
             Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, "", reason, value, nowMs));
             return null;
         }
@@ -104,7 +104,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     {
         // A letter that its topic does not take stands in the store.
         if (Outbox.Refused(destination, sequence) is not { } entry || destination.Topic == settings.DeadLetterTopic) return;
-        var reason = new Rejection("output-refused", $"{destination} does not take output {Header.OriginOf(entry)}: {why}");
+        var reason = new Rejection("output-refused", $"{destination} rejected output record {Header.OriginOf(entry)}: {why}");
         Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, "", reason, entry.Value, nowMs));
     }
 

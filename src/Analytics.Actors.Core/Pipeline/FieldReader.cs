@@ -26,7 +26,7 @@ internal static class FieldReader
     private static readonly JsonSerializerOptions PlainJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private const string Form =
-        "a field's path, or { \"from\": PATH, \"as\": NAME, \"type\": KIND, \"default\": VALUE, \"min\": NUMBER, \"max\": NUMBER, "
+        "a field path, or { \"from\": PATH, \"as\": NAME, \"type\": KIND, \"default\": VALUE, \"min\": NUMBER, \"max\": NUMBER, "
             + "\"none\": NUMBER, \"scale\": NUMBER } or { \"indexOf\": PATH, \"as\": NAME }";
 
     /// <summary>Whether a topic of this shape has a <c>fields</c> list; the others name their series, or take everything.</summary>
@@ -36,9 +36,10 @@ internal static class FieldReader
     public static IReadOnlyList<FieldSelection> ReadSelected(ConfigurationObject topic, ShapeKind shape)
     {
         topic.Forbid("fields", !Selects(shape), shape is ShapeKind.Grid or ShapeKind.Aligned
-            ? "this shape names its series itself, inside \"shape\""
-            : "this shape takes all members; choose shape \"fields\" to select some");
-        if (!topic.Has("fields") && shape == ShapeKind.Columns) topic.ReportMissing("fields", "shape \"columns\" needs the members that become columns");
+            ? "is not allowed with this shape. Declare the series inside \"shape\""
+            : "is not allowed with this shape, which keeps all fields. Use shape \"fields\" to select fields");
+        if (!topic.Has("fields") && shape == ShapeKind.Columns)
+            topic.ReportMissing("fields", "is required for shape \"columns\". List the fields that become columns");
         return Selects(shape) && topic.Find("fields") is { } value
             ? ReadList(value, FieldFeatures.Default | FieldFeatures.Type | (shape == ShapeKind.Columns ? FieldFeatures.None : FieldFeatures.Computed))
             : [];
@@ -49,11 +50,11 @@ internal static class FieldReader
     {
         var fields = new List<FieldSelection>();
         var entries = value.List("a list of fields");
-        if (entries is { Count: 0 }) value.Reject("must name at least one field");
+        if (entries is { Count: 0 }) value.Reject("must contain at least one field");
         foreach (var entry in entries ?? [])
         {
             if (Read(entry, features) is not { } field) continue;
-            if (fields.Any(other => other.Name == field.Name)) entry.Reject($"the input would have two members \"{field.Name}\"; rename one with \"as\"");
+            if (fields.Any(other => other.Name == field.Name)) entry.Reject($"the field name \"{field.Name}\" is used twice. Rename one field with \"as\"");
             else fields.Add(field);
         }
 
@@ -77,7 +78,7 @@ internal static class FieldReader
     private static FieldSelection? Read(ConfigurationObject section, FieldFeatures features)
     {
         var from = section.Find("from") is { } source ? Path(source) : null;
-        var name = section.Find("as")?.Text("the field's name in the input");
+        var name = section.Find("as")?.Text("the field name in the module input");
         var indexOf = section.Find("indexOf") is { } list ? Path(list) : null;
         var given = section.Find("default");
         var type = section.Find("type")?.Choice(
@@ -86,12 +87,13 @@ internal static class FieldReader
             ("time", FieldType.Time)) ?? FieldType.Any;
         var numbers = ReadNumbers(section);
         if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number) given.Reject("must be a number");
-        section.Forbid("indexOf", !features.HasFlag(FieldFeatures.Computed), "this shape has no computed fields");
-        section.Forbid("type", !features.HasFlag(FieldFeatures.Type), "the shape says itself what its series hold");
-        section.Forbid("type", features.HasFlag(FieldFeatures.Type) && section.Has("indexOf"), "a computed field is a list of numbers");
+        section.Forbid("indexOf", !features.HasFlag(FieldFeatures.Computed), "this shape does not support computed fields");
+        section.Forbid("type", !features.HasFlag(FieldFeatures.Type), "is not allowed here, because the shape determines the type of its series");
+        section.Forbid("type", features.HasFlag(FieldFeatures.Type) && section.Has("indexOf"),
+            "is not allowed with \"indexOf\", because a computed field is always a list of numbers");
         section.Close();
-        if (section.Has("from") == section.Has("indexOf")) section.ReportMissing("from", "must have either \"from\" or \"indexOf\"");
-        if (section.Has("indexOf") && !section.Has("as")) section.ReportMissing("as", "a computed field needs its name in the input");
+        if (section.Has("from") == section.Has("indexOf")) section.ReportMissing("from", "exactly one of \"from\" and \"indexOf\" is required");
+        if (section.Has("indexOf") && !section.Has("as")) section.ReportMissing("as", "is required with \"indexOf\" to name the computed field");
         if ((from ?? indexOf) is not { } path) return null;
         return new FieldSelection(path, name ?? LastSegment(path))
         {
@@ -107,10 +109,10 @@ internal static class FieldReader
             foreach (var entry in value.Kind == JsonValueKind.Array ? value.List("a list of numbers") ?? [] : [value])
             {
                 if (entry.Kind == JsonValueKind.Number) none.Add(entry.Element.GetDouble());
-                else entry.Reject("must be a number that stands for \"no value\", or a list of such numbers");
+                else entry.Reject("must be a number that represents a missing value, or a list of such numbers");
             }
 
-        if (min > max) section.Find("max")!.Reject("is below \"min\"");
+        if (min > max) section.Find("max")!.Reject("must not be less than \"min\"");
         if (scale == 0) section.Find("scale")!.Reject("must not be 0");
         return min is null && max is null && scale is null && none.Count == 0 ? null : new NumberRules(min, max, none, scale ?? 1);
 
@@ -129,9 +131,9 @@ internal static class FieldReader
     /// <summary>The value as a path of members; null (and a problem) where it is none.</summary>
     public static string? Path(ConfigurationValue value)
     {
-        if (value.Text("a field's path") is not { } path) return null;
+        if (value.Text("a field path") is not { } path) return null;
         if (TopicReader.IsPath(path)) return path;
-        value.Reject("must be a path of members joined by dots, none of them empty");
+        value.Reject("must be a dot-separated field path without empty segments");
         return null;
     }
 

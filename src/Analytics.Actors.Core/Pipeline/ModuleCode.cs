@@ -11,7 +11,7 @@ internal enum ModuleLanguage { Python, CSharp }
 /// <param name="Name">For Python, the function. For C#, the type with its namespace.</param>
 internal sealed partial record ModuleCode(ModuleLanguage Language, string Location, string Name)
 {
-    public const string Form = "\"python:PACKAGE.MODULE:FUNCTION\" or \"csharp:FILE.dll#NAMESPACE.TYPE\", found below the folders that the node allows";
+    public const string Form = "\"python:PACKAGE.MODULE:FUNCTION\" or \"csharp:FILE.dll#NAMESPACE.TYPE\", located in a folder that the node allows";
 
     /// <summary>Null for a text of another form.</summary>
     public static ModuleCode? TryParse(string text)

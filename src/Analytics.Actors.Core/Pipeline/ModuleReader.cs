@@ -35,7 +35,7 @@ internal static class ModuleReader
         foreach (var name in section.Keys)
         {
             var value = section.Find(name)!;
-            if (!IsModuleName(name)) value.Reject("a module's name must be 1 to 200 letters, digits, hyphens and underscores");
+            if (!IsModuleName(name)) value.Reject("a module name must consist of 1 to 200 letters, digits, hyphens and underscores");
             if (value.Section() is { } module) modules.Add(name, Read(name, module));
         }
 
@@ -74,10 +74,10 @@ internal static class ModuleReader
             Python = section.Find("python")?.Text("an interpreter or a virtual environment that the node allows"),
             Settings = ReadSettings(section),
         };
-        section.Forbid("coalesce", span is not null, "each span of time has a call of its own");
-        section.Forbid("python", module.Code is not { Language: ModuleLanguage.Python }, "only a module whose \"code\" is in Python has an interpreter");
+        section.Forbid("coalesce", span is not null, "is not allowed with a \"window\" trigger, because each event-time window has its own call");
+        section.Forbid("python", module.Code is not { Language: ModuleLanguage.Python }, "applies only to a module whose \"code\" is Python");
         section.Forbid("settings", module.Code is null && !section.Has("code"),
-            "only a module with \"code\" takes settings: this one is made by the node, or by the application that embeds it");
+            "applies only to a module with \"code\". This module is provided by the node or by the application that embeds it");
         var (dependsOn, notAwaited) = ReadDependencies(section);
         var draft = new ModuleDraft(section, module)
         {
@@ -104,13 +104,13 @@ internal static class ModuleReader
                 var dependency = entry.Section()!;
                 waits = dependency.Find("wait")?.Flag() ?? true;
                 if (dependency.Find("module") is { } name) named = name;
-                else dependency.ReportMissing("module", "must name the module whose output is read");
+                else dependency.ReportMissing("module", "is required. Name the module whose output this module reads");
                 dependency.Close();
                 if (named == entry) continue;
             }
 
-            if (named.Text("a module") is not { } module) continue;
-            if (!modules.TryAdd(module, named)) named.Reject("is named twice; name it once");
+            if (named.Text("a module name") is not { } module) continue;
+            if (!modules.TryAdd(module, named)) named.Reject("is listed twice. Remove the duplicate");
             else if (!waits) notAwaited.Add(module);
         }
 
@@ -129,7 +129,7 @@ internal static class ModuleReader
     {
         if (section.Find("settings") is not { } value) return null;
         if (value.Kind == JsonValueKind.Object) return JsonSerializer.Serialize(value.Element);
-        value.Reject("must be an object, { ... }: what the module declares");
+        value.Reject("must be an object, { ... }, with the settings that the module declares");
         return null;
     }
 
@@ -138,7 +138,7 @@ internal static class ModuleReader
         var standard = OutputPrefix + name.ToUpperInvariant();
         if (section.Find("output") is not { } value) return standard;
         if (value.TryString(out var topic) && TopicReader.IsTopicName(topic)) return topic;
-        value.Reject($"must be the name of a topic, {TopicReader.TopicNameForm}");
+        value.Reject($"must be a topic name: {TopicReader.TopicNameForm}");
         return standard;
     }
 
@@ -148,7 +148,7 @@ internal static class ModuleReader
         if (value.Kind == JsonValueKind.Array)
         {
             var topics = value.Texts("topic");
-            if (value.Element.GetArrayLength() == 0) value.Reject("must name at least one topic, or be \"all\" or \"any\"");
+            if (value.Element.GetArrayLength() == 0) value.Reject("must contain at least one topic, or be \"all\" or \"any\"");
             return (false, topics);
         }
 
@@ -165,7 +165,7 @@ internal static class ModuleReader
         {
             var after = value.Section()!;
             var delay = after.Find("call")?.Duration(zeroAllowed: true);
-            if (!after.Has("call")) after.ReportMissing("call", "must be the delay after which an incomplete input is used, such as \"2s\"");
+            if (!after.Has("call")) after.ReportMissing("call", "must be the delay before the module is called with incomplete input, such as \"2s\"");
             after.Close();
             return (IncompletePolicy.Call, delay ?? delayMs);
         }
@@ -187,18 +187,18 @@ internal static class ModuleReader
             if (events is { Kind: JsonValueKind.Array })
             {
                 topics = events.Texts("topic");
-                if (events.Element.GetArrayLength() == 0) events.Reject("must name at least one of the module's topics, or be true: all of them");
+                if (events.Element.GetArrayLength() == 0) events.Reject("must contain at least one of the module's topics, or be true for all topics");
             }
 
             var onEvent = topics is not null || (events?.Flag() ?? false);
             var interval = trigger.Find("interval")?.Duration();
             var span = ReadSpan(trigger);
             if (!onEvent && span is null && !trigger.Has("interval"))
-                trigger.ReportMissing("interval", "must be a duration: without it, \"event\" and \"window\" the module is never called");
-            trigger.Forbid("interval", span is not null, "a module that is called for each \"window\" of event time is called by nothing else");
+                trigger.ReportMissing("interval", "the trigger requires \"interval\", \"event\" or \"window\". Otherwise the module is never called");
+            trigger.Forbid("interval", span is not null, "cannot be combined with \"window\". The module is called only for its event-time windows");
             if (span is not null && events is { Kind: not JsonValueKind.Array })
                 events.Reject(
-                    "must be a list beside \"window\": the topics whose entries belong to it, as opposed to those that are taken as they are at its end");
+                    "must be a list when \"window\" is set. List the topics to collect per window; the other topics are read as they are when the window ends");
             trigger.Close();
             return (onEvent && span is null, interval, span, topics);
         }
@@ -206,8 +206,8 @@ internal static class ModuleReader
         if (!(value.TryString(out var text) && text == "event"))
         {
             value.Reject(
-                "must be \"event\", { \"interval\": DURATION }, { \"event\": true, \"interval\": DURATION } (instead of true a list of the topics that call "
-                    + "it) or { \"window\": DURATION }");
+                "must be \"event\", { \"interval\": DURATION }, { \"event\": true, \"interval\": DURATION } or { \"window\": DURATION }. "
+                + "Instead of true, \"event\" accepts a list of the topics that trigger the module");
         }
 
         return (true, null, null, null);
@@ -222,7 +222,8 @@ internal static class ModuleReader
         {
             var section = late.Section()!;
             corrected = section.Find("correct")?.Duration();
-            if (!section.Has("correct")) section.ReportMissing("correct", "must be for how long a late entry has the module called again, such as \"10min\"");
+            if (!section.Has("correct"))
+                section.ReportMissing("correct", "must be the duration for which a late entry triggers another call, such as \"10min\"");
             section.Close();
         }
         else
@@ -230,14 +231,14 @@ internal static class ModuleReader
             trigger.Find("late")?.Choice(("dead-letter", true));
         }
 
-        foreach (var key in (string[])["lateness", "late"]) trigger.Forbid(key, !trigger.Has("window"), "only a \"window\" of event time has late entries");
+        foreach (var key in (string[])["lateness", "late"]) trigger.Forbid(key, !trigger.Has("window"), "applies only to a trigger with \"window\"");
         return length is { } lengthMs ? new SpanConfiguration { LengthMs = lengthMs, LatenessMs = lateness, CorrectionMs = corrected } : null;
     }
 
     private static BatchConfiguration ReadBatch(ConfigurationObject section, SpanConfiguration? span)
     {
         section.Forbid("batch", span is not null && section.Find("batch") is { } given && !(given.TryString(out var kind) && kind == "none"),
-            "a module that is called for each window of event time sends each result alone: leave \"batch\" out");
+            "is not allowed with a \"window\" trigger, which sends each result as its own record. Remove \"batch\"");
         if (span is not null) return new BatchConfiguration { Kind = BatchKind.None };
         (string, BatchKind)[] kinds = [("record", BatchKind.Record), ("window", BatchKind.Window), ("none", BatchKind.None)];
         if (section.Find("batch") is not { } value) return new BatchConfiguration();
@@ -247,7 +248,7 @@ internal static class ModuleReader
                 value.Reject("must be \"record\", \"none\" or { \"kind\": ..., \"deadline\": ..., \"completeAt\": ..., \"retention\": ... }");
             else if (value.Choice(kinds) is { } named)
             {
-                if (named == BatchKind.Window) value.Reject("a window needs its length: { \"kind\": \"window\", \"length\": DURATION }");
+                if (named == BatchKind.Window) value.Reject("a window batch requires a length: { \"kind\": \"window\", \"length\": DURATION }");
                 return new BatchConfiguration { Kind = named };
             }
 
@@ -266,15 +267,15 @@ internal static class ModuleReader
             RetentionMs = batch.Find("retention")?.Duration() ?? defaults.RetentionMs,
         };
         if (read.Kind == BatchKind.Window && !batch.Has("length"))
-            batch.ReportMissing("length", "must be the span of event time that a batch covers, such as \"1min\"");
+            batch.ReportMissing("length", "must be the length of the event-time window that a batch covers, such as \"1min\"");
         foreach (var key in (string[])["length", "lateness"])
         {
-            batch.Forbid(key, read.Kind != BatchKind.Window, "only a batch of kind \"window\" has a length of event time");
+            batch.Forbid(key, read.Kind != BatchKind.Window, "applies only to a batch of kind \"window\"");
         }
 
         foreach (var key in (string[])["deadline", "completeAt", "retention"])
         {
-            batch.Forbid(key, read.Kind == BatchKind.None, "batch \"none\" sends each result alone: nothing is gathered, so nothing is waited for");
+            batch.Forbid(key, read.Kind == BatchKind.None, "does not apply to a batch of kind \"none\", which sends each result as its own record");
         }
 
         batch.Close();

@@ -58,10 +58,10 @@ internal sealed record PipelineConfiguration
 
     /// <summary>Explains to users why an output topic is among the <see cref="SourceTopics"/>.</summary>
     public string ConsumeReason(TopicConfiguration output) =>
-        !Modules[output.OutputOf!].Enabled ? $"{output.OutputOf} is not enabled here, so others write it"
-        : output.External ? "others write to it too (external)"
-        : output.Scope == TopicScope.Global ? "every station gets it (scope global)"
-        : "the pipeline has its stations stand elsewhere than in uploads";
+        !Modules[output.OutputOf!].Enabled ? $"module {output.OutputOf} is disabled in this pipeline, so other producers write the topic"
+        : output.External ? "other producers also write to the topic (\"external\": true)"
+        : output.Scope == TopicScope.Global ? "every station receives its records (scope \"global\")"
+        : "the topic's declared record format differs from the upload format";
 
     /// <summary>True if new data in the topic triggers the module.</summary>
     public bool Triggers(string topic, ModuleConfiguration module) => Topics[topic].Triggers && module.IsTriggeredBy(topic);

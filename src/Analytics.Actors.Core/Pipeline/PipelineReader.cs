@@ -46,7 +46,7 @@ internal static class PipelineReader
         var codeTables = ReadCodeTables(root);
         foreach (var key in (string[])["topics", "modules"])
         {
-            if (!root.Has(key)) root.ReportMissing(key, "is required; write { } where there are none");
+            if (!root.Has(key)) root.ReportMissing(key, "is required. Use { } if there are none");
         }
 
         // Output topics come first: a topic of that name has other defaults.
@@ -58,7 +58,7 @@ internal static class PipelineReader
         foreach (var (name, topic) in topics.ToList())
             topics[name] = topic with { IdCase = idCase, TimeZoneField = stationTimeZone?.Topic == name ? stationTimeZone.Member : null };
         root.Close();
-        if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must name at least one topic");
+        if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
         return new PipelineConfiguration
         {
@@ -79,7 +79,7 @@ internal static class PipelineReader
         foreach (var name in section.Keys)
         {
             var value = section.Find(name)!;
-            if (!TopicReader.IsTopicName(name)) value.Reject($"a topic's name must be {TopicReader.TopicNameForm}");
+            if (!TopicReader.IsTopicName(name)) value.Reject($"a topic name must consist of {TopicReader.TopicNameForm}");
             topics.Add(name, TopicReader.Read(name, section.Section(name), outputs.GetValueOrDefault(name), timeZone));
         }
 
@@ -106,15 +106,15 @@ internal static class PipelineReader
         if (root.Find("stationTimeZone") is not { } value) return null;
         if (value.Section() is not { } section) return null;
         var (topic, member) = (section.Find("topic"), section.Find("member"));
-        if (topic is null) section.ReportMissing("topic", "must be the topic whose records name their station's time zone");
-        if (member is null) section.ReportMissing("member", "must be the member that holds it, such as \"timeZone\"");
+        if (topic is null) section.ReportMissing("topic", "must be the topic whose records contain the station's time zone");
+        if (member is null) section.ReportMissing("member", "must be the field that contains the time zone, such as \"timeZone\"");
         section.Close();
-        if (topic?.Text("the topic whose records name their station's time zone") is not { } name || member?.Text("the member that holds it") is not { } path)
+        if (topic?.Text("the topic whose records contain the station's time zone") is not { } name || member?.Text("the time zone field") is not { } path)
             return null;
-        if (!TopicReader.IsPath(path)) member.Reject("must be a path of members joined by dots, none of them empty");
+        if (!TopicReader.IsPath(path)) member.Reject("must be a dot-separated field path without empty segments");
         if (!topics.TryGetValue(name, out var declared)) topic.Reject($"unknown topic{NearestName.Suggest(name, topics.Keys)}");
         else if (declared.Scope == TopicScope.Global || declared.Shape is ShapeKind.Grid or ShapeKind.Devices or ShapeKind.Orders)
-            topic.Reject("must be a topic of stations whose window holds entries: neither a grid nor devices nor orders");
+            topic.Reject("must be a topic with scope \"station\" and a shape other than \"grid\", \"devices\" or \"orders\"");
         return new StationZoneSource(name, path);
     }
 
@@ -128,10 +128,10 @@ internal static class PipelineReader
             var codes = new OrderedDictionary<string, string>(StringComparer.Ordinal);
             foreach (var code in table.Keys)
             {
-                if (table.Find(code)?.Text("the meaning of the code, as text") is { } meaning) codes.Add(code, meaning);
+                if (table.Find(code)?.Text("a string with the meaning of the code") is { } meaning) codes.Add(code, meaning);
             }
 
-            if (!table.Keys.Any()) section.Find(name)!.Reject("must hold at least one code");
+            if (!table.Keys.Any()) section.Find(name)!.Reject("must contain at least one code");
             tables.Add(name, codes);
         }
 

@@ -15,7 +15,7 @@ internal static class PipelineRules
         {
             var topic = draft.Module.OutputTopic;
             if (outputs.TryAdd(topic, name)) continue;
-            Reject(draft, "output", topic, $"module \"{outputs[topic]}\" writes to topic \"{topic}\" already; every module needs an output topic of its own");
+            Reject(draft, "output", topic, $"module \"{outputs[topic]}\" already writes to topic \"{topic}\". Give each module its own output topic");
         }
 
         return outputs;
@@ -61,13 +61,13 @@ internal static class PipelineRules
 
             dependencies.Add(dependency);
             var output = other.Module.OutputTopic;
-            if (merged.Contains(output)) value.Reject($"its output topic \"{output}\" is among \"topics\" already; name it in one place");
+            if (merged.Contains(output)) value.Reject($"its output topic \"{output}\" is already listed in \"topics\". Remove one of the two entries");
             else merged.Add(output);
         }
 
         if (draft.Topics.Count == 0 && draft.DependsOn.Count == 0)
         {
-            Reject(draft, "topics", "", "a module needs at least one topic, or a module that it depends on");
+            Reject(draft, "topics", "", "a module requires at least one entry in \"topics\" or \"dependsOn\"");
         }
 
         foreach (var (topic, value) in draft.Requires ?? [])
@@ -80,7 +80,7 @@ internal static class PipelineRules
         {
             if (!merged.Contains(topic)) value.Reject($"is not a topic of this module{NearestName.Suggest(topic, merged)}");
             else if (takenAsIs.Contains(topic))
-                value.Reject("its module is not waited for (\"wait\": false), so its output calls nobody: leave one of the two out");
+                value.Reject("cannot trigger the module, because it is the output of a dependency with \"wait\": false. Remove one of the two settings");
         }
 
         return draft.Module with
@@ -122,7 +122,7 @@ internal static class PipelineRules
                 if (onPath.Contains(next))
                 {
                     var cycle = path.SkipWhile(module => module != next).Append(next);
-                    value.Reject($"modules must not read each other's results, waited for or not, in a cycle: {string.Join(" -> ", cycle)}");
+                    value.Reject($"module dependencies must not form a cycle, even with \"wait\": false: {string.Join(" -> ", cycle)}");
                 }
                 else Enter(next);
             }
@@ -163,8 +163,8 @@ internal static class PipelineRules
             .Where(topic => topic is { Scope: TopicScope.Global, Triggers: true }))
         {
             problems.Add(ConfigurationProblems.Join(ConfigurationProblems.Join("topics", topic.Name), "triggers"), "true",
-                $"a global record names no stations, so module \"{module.Name}\" cannot gather a batch for it: set \"triggers\" to false, or the module's "
-                    + $"\"batch\" to \"none\"");
+                $"module \"{module.Name}\" cannot collect a batch for a global record, because the record lists no stations. "
+                + "Set \"triggers\" to false, or set the module's \"batch\" to \"none\"");
         }
     }
 
@@ -190,30 +190,32 @@ internal static class PipelineRules
 
     /// <summary>Splits a window name of the form <c>topic@module</c> into the topic and the module.</summary>
     public static (string Topic, string Module) ParseSpanName(string name) =>
-        name.Split('@') is [var topic, var module] ? (topic, module) : throw new ArgumentException($"{name} names no span", nameof(name));
+        name.Split('@') is [var topic, var module]
+            ? (topic, module)
+            : throw new ArgumentException($"The window name \"{name}\" does not have the form TOPIC@MODULE.", nameof(name));
 
     private static void ValidateSpans(ModuleConfiguration module, ModuleDraft draft, IReadOnlyDictionary<string, TopicConfiguration> topics)
     {
         foreach (var topic in module.SpanTopics.Where(topics.ContainsKey).Select(topic => topics[topic]))
         {
-            var why = topic.Scope == TopicScope.Global ? "is of all stations"
-                : topic.Mode == UpdateMode.Replace ? "has mode \"replace\": each record brings the same rows again"
-                : topic.Shape == ShapeKind.Grid ? "is a grid, whose rows may come again" : null;
+            var why = topic.Scope == TopicScope.Global ? "has scope \"global\""
+                : topic.Mode == UpdateMode.Replace ? "has mode \"replace\", in which each record repeats the same rows"
+                : topic.Shape == ShapeKind.Grid ? "has shape \"grid\", whose rows can be sent again" : null;
             if (why is not null)
                 Reject(draft, "trigger", "",
-                    $"topic \"{topic.Name}\" {why}, so its entries cannot be gathered for a window of event time: name the topics that are in "
-                        + $"\"event\": [ ... ]");
+                    $"topic \"{topic.Name}\" cannot be collected into an event-time window, because it {why}. "
+                    + "List the topics to collect in \"event\": [ ... ]");
         }
 
         if (!module.SpanTopics.Any(topic => topics.TryGetValue(topic, out var declared) && declared.Triggers))
-            Reject(draft, "topics", "", "none of these topics has entries for a window of event time (\"triggers\": false)");
+            Reject(draft, "topics", "", "none of these topics provides entries for the event-time window (\"triggers\": false)");
     }
 
     private static void RejectUntriggered(ModuleConfiguration module, ModuleDraft draft, IReadOnlyDictionary<string, TopicConfiguration> topics)
     {
         if (module.IntervalMs is not null || !module.TriggerOnEvent || module.Topics.Count == 0) return;
         if (module.Topics.Any(topic => topics[topic].Triggers && module.IsTriggeredBy(topic))) return;
-        Reject(draft, "topics", "", "none of these topics triggers a call; give the module a \"trigger\" with an interval");
+        Reject(draft, "topics", "", "none of these topics triggers a call. Add a \"trigger\" with an \"interval\" to the module");
     }
 
     // Reports the problem at the key's value, or as a missing key if the file does not have the key.

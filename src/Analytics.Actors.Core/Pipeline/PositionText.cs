@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Pipeline;
 /// <summary>Parses log positions that users write, such as <c>earliest</c>, <c>latest</c> or a timestamp.</summary>
 internal static class PositionText
 {
-    public const string Form = "earliest, latest, or a time such as 2025-11-04T00:00:00+08:00";
+    public const string Form = "earliest, latest, or a timestamp such as 2025-11-04T00:00:00+08:00";
 
     /// <summary>Reads <see cref="Form"/>. A time without a zone is in the pipeline's own, as it is in payloads.</summary>
     public static bool TryRead(string text, LocalClock timeZone, out StartPosition place)

@@ -22,8 +22,8 @@ internal static class ShapeReader
     private const int TariffCountMax = 10_000;
 
     private const string NoColumnsMerge =
-        "shape \"columns\" shows the newest record's list whole, since nothing tells which elements are the same: it needs mode \"append\"; where a record "
-            + "brings one element at a time, name their list as \"envelope\", with shape \"fields\" and a \"window\"";
+        "shape \"columns\" requires mode \"append\". It uses the whole list of the latest record, because list elements have no key to merge by. "
+        + "If each record contains one element, set \"envelope\" to the name of the list and use shape \"fields\" with a \"window\"";
 
     private static readonly (string Name, ShapeKind Value)[] Kinds =
     [
@@ -42,14 +42,14 @@ internal static class ShapeReader
         };
         if (value is null && !Fits(mode, fallback))
         {
-            topic.ReportMissing("shape", $"mode \"{NameOf(mode)}\" needs {Example(KindOf(mode))}");
+            topic.ReportMissing("shape", $"mode \"{NameOf(mode)}\" requires {Example(KindOf(mode))}");
         }
         else if (value is not null && !Fits(mode, shape.Kind))
         {
             value.Reject(mode == UpdateMode.Merge && shape.Kind == ShapeKind.Columns ? NoColumnsMerge
                 : Fits(mode, ShapeKind.Fields)
-                ? $"shape \"{NameOf(shape.Kind)}\" needs mode \"{NameOf(ModesOf(shape.Kind)[0])}\""
-                : $"mode \"{NameOf(mode)}\" needs {Example(KindOf(mode))}");
+                ? $"shape \"{NameOf(shape.Kind)}\" requires mode \"{NameOf(ModesOf(shape.Kind)[0])}\""
+                : $"mode \"{NameOf(mode)}\" requires {Example(KindOf(mode))}");
         }
 
         return shape;
@@ -59,7 +59,7 @@ internal static class ShapeReader
     {
         if (value.Choice(Kinds) is not { } kind) return Fallback(mode, fallback);
         // Where the mode does not fit, that is said already, and it says what to write instead.
-        if (kind is not (ShapeKind.Fields or ShapeKind.Flat) && Fits(mode, kind)) value.Reject($"this shape needs an object: {Example(kind)}");
+        if (kind is not (ShapeKind.Fields or ShapeKind.Flat) && Fits(mode, kind)) value.Reject($"this shape must be declared as an object: {Example(kind)}");
         return new Shape(kind);
     }
 
@@ -76,11 +76,11 @@ internal static class ShapeReader
         // The other keys belong to a kind that nobody knows: nothing to say about them.
         else return Fallback(mode, fallback);
 
-        var member = section.Find("member")?.Text("the input member that holds the shape");
-        section.Forbid("member", kind == ShapeKind.Flat, "shape \"flat\" has no member of its own");
+        var member = section.Find("member")?.Text("the name of the module input field that contains the shape");
+        section.Forbid("member", kind == ShapeKind.Flat, "does not apply to shape \"flat\"");
         if (kind is ShapeKind.Devices or ShapeKind.Orders && !section.Has("member"))
         {
-            section.ReportMissing("member", $"shape \"{NameOf(kind)}\" needs the input member that holds the list");
+            section.ReportMissing("member", $"is required for shape \"{NameOf(kind)}\". Name the module input field that contains the list");
         }
 
         var shape = new Shape(kind) { Field = member };
@@ -89,7 +89,7 @@ internal static class ShapeReader
             ShapeKind.Grid => shape with { Grid = ReadGrid(section) },
             ShapeKind.Aligned => shape with { Aligned = ReadAligned(section) },
             ShapeKind.Tariff => shape with { Tariff = ReadTariff(section) },
-            ShapeKind.Columns => shape with { ColumnsField = ReadRequired(section, "list", "the member of the entry that holds the list of objects") },
+            ShapeKind.Columns => shape with { ColumnsField = ReadRequired(section, "list", "the name of the field that contains the list of objects") },
             _ => shape,
         };
         section.Close();
@@ -101,19 +101,19 @@ internal static class ShapeReader
         var value = section.Find("keys");
         var paths = value?.Kind == JsonValueKind.Array ? [.. (value.List("a list of paths") ?? []).Select(FieldReader.Path)]
             : value is null ? [] : new[] { FieldReader.Path(value) };
-        if (value is not null && paths.Length == 0) value.Reject("must name at least one member");
+        if (value is not null && paths.Length == 0) value.Reject("must contain at least one field");
         var keys = paths.LastOrDefault();
-        var keysName = section.Find("keysName")?.Text("the name of the key list in the input") ?? (keys is null ? null : FieldReader.LastSegment(keys));
-        section.Forbid("keysName", !section.Has("keys"), "a grid without \"keys\" has no key list");
-        var times = ReadRequired(section, "times", "the name of the list of period times in the input");
+        var keysName = section.Find("keysName")?.Text("the name of the key list in the module input") ?? (keys is null ? null : FieldReader.LastSegment(keys));
+        section.Forbid("keysName", !section.Has("keys"), "applies only to a grid with \"keys\"");
+        var times = ReadRequired(section, "times", "the name of the list of period timestamps in the module input");
         var series = section.Find("series") is { } keyed ? FieldReader.ReadList(keyed, FieldFeatures.Numbers) : [];
         section.Forbid("series", !section.Has("keys"),
-            "series with one value per key need \"keys\", the path of the key list; series with one value per row are \"rowSeries\"");
+            "requires \"keys\", the path of the key list. For series with one value per row, use \"rowSeries\"");
         var rowSeries = section.Find("rowSeries") is { } single ? FieldReader.ReadList(single, FieldFeatures.Numbers) : [];
         if (!section.Has("series") && !section.Has("rowSeries"))
-            section.ReportMissing("series", "a grid needs \"series\" (one value per key) or \"rowSeries\" (one value per row)");
+            section.ReportMissing("series", "a grid requires \"series\" (one value per key) or \"rowSeries\" (one value per row)");
         if (section.Has("keys") && !section.Has("series"))
-            section.ReportMissing("series", "a grid with \"keys\" needs \"series\", the lists with one value per key");
+            section.ReportMissing("series", "a grid with \"keys\" requires \"series\", the lists with one value per key");
         if (times is null) return null;
         RejectDuplicates(section, [times, .. keysName is null ? [] : new[] { keysName }, .. series.Select(s => s.Name), .. rowSeries.Select(s => s.Name)]);
         return new GridConfiguration(keys, keysName, times, series, rowSeries) { KeyParts = [.. paths.SkipLast(1).OfType<string>()] };
@@ -122,11 +122,11 @@ internal static class ShapeReader
     private static AlignedConfiguration? ReadAligned(ConfigurationObject section)
     {
         var keys = section.Find("keys") is { } value ? FieldReader.Path(value) : null;
-        if (!section.Has("keys")) section.ReportMissing("keys", "must be the path of the list of keys");
-        var keysName = section.Find("keysName")?.Text("the name of the key list in the input") ?? (keys is null ? null : FieldReader.LastSegment(keys));
-        var times = ReadRequired(section, "times", "the name of the list of times in the input");
+        if (!section.Has("keys")) section.ReportMissing("keys", "must be the path of the key list");
+        var keysName = section.Find("keysName")?.Text("the name of the key list in the module input") ?? (keys is null ? null : FieldReader.LastSegment(keys));
+        var times = ReadRequired(section, "times", "the name of the list of timestamps in the module input");
         var series = section.Find("series") is { } list ? FieldReader.ReadList(list, FieldFeatures.Default) : [];
-        if (!section.Has("series")) section.ReportMissing("series", "must be the lists that are aligned by \"keys\"");
+        if (!section.Has("series")) section.ReportMissing("series", "must list the fields that have one value per key in \"keys\"");
         if (keys is null || keysName is null || times is null) return null;
         RejectDuplicates(section, [times, keysName, .. series.Select(s => s.Name)]);
         return new AlignedConfiguration(keys, keysName, times, series);
@@ -136,10 +136,10 @@ internal static class ShapeReader
     {
         // Some have no numbered members, but dates between which they are valid.
         var isRun = section.Has("prefix") || section.Has("count") || !(section.Has("from") || section.Has("until"));
-        var prefix = isRun ? ReadRequired(section, "prefix", "the start of the numbered members' names") : "";
-        var name = section.Find("name")?.Text("the list's name in the input") ?? prefix;
+        var prefix = isRun ? ReadRequired(section, "prefix", "the name prefix of the numbered fields") : "";
+        var name = section.Find("name")?.Text("the name of the list in the module input") ?? prefix;
         var count = isRun ? section.Find("count")?.Integer(1, TariffCountMax) : 0;
-        if (isRun && !section.Has("count")) section.ReportMissing("count", "must be the number of numbered members");
+        if (isRun && !section.Has("count")) section.ReportMissing("count", "must be the count of numbered fields");
         var from = section.Find("from") is { } start ? FieldReader.Path(start) : null;
         var until = section.Find("until") is { } end ? FieldReader.Path(end) : null;
         if (prefix is null || name is null || count is null) return null;
@@ -158,7 +158,7 @@ internal static class ShapeReader
     {
         foreach (var name in names.GroupBy(name => name).Where(group => group.Count() > 1).Select(group => group.Key))
         {
-            section.ReportMissing("series", $"the input would have two members \"{name}\"; rename one");
+            section.ReportMissing("series", $"the field name \"{name}\" is used twice in the module input. Rename one field");
         }
     }
 
@@ -199,7 +199,7 @@ internal static class ShapeReader
         ShapeKind.Devices => "\"shape\": { \"kind\": \"devices\", \"member\": NAME }",
         ShapeKind.Orders => "\"shape\": { \"kind\": \"orders\", \"member\": NAME }",
         ShapeKind.Aligned => "\"shape\": { \"kind\": \"aligned\", \"keys\": PATH, \"times\": NAME, \"series\": [...] }",
-        ShapeKind.Columns => "\"shape\": { \"kind\": \"columns\", \"list\": MEMBER }",
+        ShapeKind.Columns => "\"shape\": { \"kind\": \"columns\", \"list\": FIELD }",
         ShapeKind.Tariff => "\"shape\": { \"kind\": \"tariff\", \"prefix\": PREFIX, \"count\": NUMBER }",
         _ => "\"shape\": \"fields\"",
     };

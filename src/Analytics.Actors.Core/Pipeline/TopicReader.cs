@@ -10,7 +10,7 @@ namespace Analytics.Actors.Core.Pipeline;
 /// </summary>
 internal static class TopicReader
 {
-    public const string TopicNameForm = "1 to 249 letters, digits, dots, hyphens and underscores, as Kafka has it";
+    public const string TopicNameForm = "1 to 249 letters, digits, dots, hyphens and underscores (Kafka's naming rule)";
 
     private const int WindowMax = 1_000_000;
 
@@ -40,7 +40,7 @@ internal static class TopicReader
         var scope = section.Find("scope")?.Choice(("station", TopicScope.Station), ("global", TopicScope.Global)) ?? defaults.Scope;
         var isKeyed = ReadKeyed(section, scope, outputOf);
         var stationPaths = section.Find("station") is { } station ? ReadPaths(station) : defaults.StationPaths;
-        section.Forbid("station", scope == TopicScope.Global, "a global topic has no station id; remove \"station\" or make the scope \"station\"");
+        section.Forbid("station", scope == TopicScope.Global, "a global topic has no station id. Remove \"station\" or set \"scope\" to \"station\"");
 
         var modeValue = section.Find("mode");
         var mode = modeValue?.Choice(
@@ -51,31 +51,32 @@ internal static class TopicReader
             modeValue!.Reject("a global topic must have mode \"append\", \"merge\" or \"replace\"");
         }
 
-        var device = section.Find("device")?.Text("the member that names the device");
+        var device = section.Find("device")?.Text("the name of the field that identifies the device");
         var window = (int)(section.Find("window")?.Integer(1, WindowMax) ?? defaults.Window);
         var shape = ShapeReader.Read(section, mode, defaults.Shape);
         var hasDevices = mode == UpdateMode.Device || (mode == UpdateMode.Merge && shape.Kind == ShapeKind.Devices);
-        section.Forbid("device", !hasDevices, "only a topic with mode \"device\", or \"merge\" and shape \"devices\", has devices");
+        section.Forbid("device", !hasDevices, "applies only to mode \"device\", or to mode \"merge\" with shape \"devices\"");
         if (hasDevices && !section.Has("device"))
-            section.ReportMissing("device", $"{(mode == UpdateMode.Device ? "mode \"device\"" : "shape \"devices\"")} needs the member that names the device");
-        section.Forbid("window", mode == UpdateMode.Device, "mode \"device\" keeps the latest payload of each device; remove \"window\"");
+            section.ReportMissing("device",
+                $"is required for {(mode == UpdateMode.Device ? "mode \"device\"" : "shape \"devices\"")}. Name the field that identifies the device");
+        section.Forbid("window", mode == UpdateMode.Device, "mode \"device\" keeps only the latest payload of each device. Remove \"window\"");
         section.Forbid("window", mode == UpdateMode.Merge && shape.Kind != ShapeKind.Grid && window > 1,
-            "what is merged is one entry; remove \"window\", or choose mode \"append\"");
+            "mode \"merge\" keeps a single entry. Remove \"window\" or use mode \"append\"");
         var period = section.Find("period")?.Duration();
         var align = section.Find("align")?.Choice(("period", GridAlignment.Period), ("newest", GridAlignment.Newest), ("end", GridAlignment.End))
             ?? defaults.Align;
-        section.Forbid("period", shape.Kind != ShapeKind.Grid, "only shape \"grid\" has periods");
-        section.Forbid("align", shape.Kind != ShapeKind.Grid, "only shape \"grid\" is aligned to periods");
+        section.Forbid("period", shape.Kind != ShapeKind.Grid, "applies only to shape \"grid\"");
+        section.Forbid("align", shape.Kind != ShapeKind.Grid, "applies only to shape \"grid\"");
         if (shape.Kind == ShapeKind.Grid && !section.Has("period"))
-            section.ReportMissing("period", "shape \"grid\" needs the length of its periods, such as \"1h\"");
+            section.ReportMissing("period", "is required for shape \"grid\". Set the length of a period, such as \"1h\"");
 
         var pad = section.Find("pad")?.Flag() ?? false;
-        section.Forbid("pad", pad && shape.Kind != ShapeKind.Fields, "only shape \"fields\" is padded");
+        section.Forbid("pad", pad && shape.Kind != ShapeKind.Fields, "applies only to shape \"fields\"");
         var fill = section.Find("fill")?.Choice(
             ("zero", FillStrategy.Zero), ("forward", FillStrategy.Forward), ("linear", FillStrategy.Linear), ("missing", FillStrategy.Missing))
             ?? defaults.Fill;
         section.Forbid("fill", shape.Kind != ShapeKind.Grid && !(shape.Kind == ShapeKind.Fields && (pad || window > 1)),
-            "nothing is filled here: only shape \"grid\", and shape \"fields\" with a window above 1 or \"pad\": true");
+            "applies only to shape \"grid\", or to shape \"fields\" with \"window\" greater than 1 or \"pad\": true");
 
         var ownTimeZone = PipelineReader.ReadTimeZone(section);
         var timeZone = ownTimeZone ?? pipelineTimeZone;
@@ -115,15 +116,15 @@ internal static class TopicReader
             External = section.Find("external")?.Flag() ?? false,
         };
         if (topic.Tariff is { Count: 0 } && topic.Fields.Count == 0)
-            section.ReportMissing("fields", "a tariff without numbered members needs the fields that it has");
-        section.Forbid("external", outputOf is null, "only the output topic of a module can be written by this cluster and by others");
+            section.ReportMissing("fields", "is required for a tariff without numbered fields");
+        section.Forbid("external", outputOf is null, "applies only to a module's output topic that other producers also write to");
         topic = topic with
         {
             HasUploadFormat = defaults.HasUploadFormat && topic.Unwrap.Count == 0 && topic.Envelope.SequenceEqual(defaults.Envelope)
                 && topic.StationPaths.SequenceEqual(defaults.StationPaths),
         };
         section.Forbid("absent", !FieldReader.Selects(shape.Kind) || shape.Kind == ShapeKind.Columns,
-            "only the shapes \"fields\", \"devices\" and \"tariff\" can lack a field (columns and aligned lists take the field's \"default\")");
+            "applies only to the shapes \"fields\", \"devices\" and \"tariff\". The shapes \"columns\" and \"aligned\" use the field's \"default\"");
         section.Close();
         return topic;
     }
@@ -133,8 +134,8 @@ internal static class TopicReader
     {
         if (section.Find("keyed") is not { } keyed) return false;
         var isKeyed = (keyed.TryString(out var text) && text == "station" ? true : keyed.Flag()) ?? false;
-        if (isKeyed && scope == TopicScope.Global) keyed.Reject("a global record names no station that could be its key; remove keyed");
-        if (isKeyed && outputOf is not null) keyed.Reject($"the uploads of module \"{outputOf}\" are keyed by batch; remove keyed");
+        if (isKeyed && scope == TopicScope.Global) keyed.Reject("a global record has no station id to use as its key. Remove \"keyed\"");
+        if (isKeyed && outputOf is not null) keyed.Reject($"the uploads of module \"{outputOf}\" are keyed by batch. Remove \"keyed\"");
         return isKeyed;
     }
 
@@ -144,8 +145,8 @@ internal static class TopicReader
         foreach (var entry in TextOrList(value, "the path of the station id, or a list of such paths"))
         {
             if (entry.Text("the path of the station id") is not { } path) continue;
-            if (!IsPath(path)) entry.Reject("must be a path of members joined by dots, none of them empty");
-            else if (paths.Contains(path)) entry.Reject("is named twice; name it once");
+            if (!IsPath(path)) entry.Reject("must be a dot-separated field path without empty segments");
+            else if (paths.Contains(path)) entry.Reject("is listed twice. Remove the duplicate");
             else paths.Add(path);
         }
 
@@ -155,14 +156,14 @@ internal static class TopicReader
     private static List<EnvelopeForm> ReadEnvelope(ConfigurationValue value)
     {
         const string form =
-            "\"object\", \"list\", the name of the member that holds the list, { \"member\": NAME }, { \"single\": \"output\" }, or a list of these";
+            "\"object\", \"list\", the name of the field that contains the list, { \"member\": NAME }, { \"single\": \"output\" }, or a list of these";
         var forms = new List<EnvelopeForm>();
         foreach (var entry in TextOrList(value, form))
         {
             var envelope = entry.Kind switch
             {
                 JsonValueKind.Object => ReadEnvelopeObject(entry.Section()!),
-                JsonValueKind.String when entry.Text("the name of a member") is { } name => name switch
+                JsonValueKind.String when entry.Text("a field name") is { } name => name switch
                 {
                     "object" => new EnvelopeForm(EnvelopeKind.Object),
                     "list" => new EnvelopeForm(EnvelopeKind.List),
@@ -173,7 +174,7 @@ internal static class TopicReader
             if (entry.Kind is not (JsonValueKind.Object or JsonValueKind.String)) entry.Reject($"must be {form}");
             if (envelope is null) continue;
             if (entry.Kind == JsonValueKind.String && envelope.Member is { } named) entry.WarnIfNearKeyword(named, "object", "list");
-            if (forms.Contains(envelope)) entry.Reject("is named twice; name it once");
+            if (forms.Contains(envelope)) entry.Reject("is listed twice. Remove the duplicate");
             else forms.Add(envelope);
         }
 
@@ -183,9 +184,9 @@ internal static class TopicReader
     // Members that are called "object" or "list" need this form, and so does the single result of a module.
     private static EnvelopeForm? ReadEnvelopeObject(ConfigurationObject section)
     {
-        var member = section.Find("member")?.Text("the name of the member that holds the list");
+        var member = section.Find("member")?.Text("the name of the field that contains the list");
         var single = section.Find("single")?.Choice(("output", true));
-        if (section.Has("member") == section.Has("single")) section.ReportMissing("member", "must have either \"member\" or \"single\"");
+        if (section.Has("member") == section.Has("single")) section.ReportMissing("member", "exactly one of \"member\" and \"single\" is required");
         section.Close();
         if (member is not null) return new EnvelopeForm(EnvelopeKind.Member, member);
         return single is null ? null : new EnvelopeForm(EnvelopeKind.Output);
@@ -196,16 +197,16 @@ internal static class TopicReader
     {
         if (value.Kind is JsonValueKind.String or JsonValueKind.Object) return [value];
         var entries = value.List(form) ?? [];
-        if (value.Kind == JsonValueKind.Array && entries.Count == 0) value.Reject($"must name at least one: {form}");
+        if (value.Kind == JsonValueKind.Array && entries.Count == 0) value.Reject($"must not be empty. Specify {form}");
         return entries;
     }
 
     // The value "record" selects the record timestamp, which is also the default.
     private static string? ReadTimeField(ConfigurationObject section)
     {
-        if (section.Find("time") is not { } value || value.Text("the member with the event time, or \"record\"") is not { } member) return null;
+        if (section.Find("time") is not { } value || value.Text("the name of the event-time field, or \"record\"") is not { } member) return null;
         if (member == "record") return null;
-        if (!IsPath(member)) value.Reject("must be a path of members joined by dots, none of them empty, or \"record\"");
+        if (!IsPath(member)) value.Reject("must be a dot-separated field path without empty segments, or \"record\"");
         else value.WarnIfNearKeyword(member, "record");
         return member;
     }
@@ -213,7 +214,7 @@ internal static class TopicReader
     private static string? ReadOrderField(ConfigurationObject section, TopicScope scope)
     {
         var member = section.Find("orderBy") is { } value ? FieldReader.Path(value) : null;
-        section.Forbid("orderBy", scope == TopicScope.Global, "a global record is one item; there is nothing to put in order");
+        section.Forbid("orderBy", scope == TopicScope.Global, "does not apply to a global topic, because each record is a single item");
         return member;
     }
 

@@ -46,7 +46,7 @@ internal static class Wrappings
         foreach (var entry in entries)
         {
             if (entry.Choice(Names) is not { } layer) continue;
-            if (layers.Contains(layer)) entry.Reject("is named twice; name it once");
+            if (layers.Contains(layer)) entry.Reject("is listed twice. Remove the duplicate");
             else layers.Add(layer);
         }
 

@@ -11,31 +11,33 @@ internal static class DeadLetterReplay
     public static string? FindObstacle(DeadLetter letter, PipelineConfiguration pipeline)
     {
         if (letter.Form == RejectedForm.Internal || letter.Reason.Code == "bad-replay")
-            return $"a letter \"{letter.Reason.Code}\" holds no source record: {Purpose(letter.Reason.Code)}";
+            return $"A dead letter with reason \"{letter.Reason.Code}\" contains no source record. {Purpose(letter.Reason.Code)}";
         if (letter.Reason.Code == RecordTimestamp.NoneCode)
-            return "it has no time, and would be refused again. Have the source send the record with its time in milliseconds";
+            return "The record has no timestamp and would be rejected again. Resend it from the producer with a timestamp in milliseconds.";
         if (letter.Form == RejectedForm.Element)
-            return "it holds one element of a list whose other elements were applied; replayed alone it would take their place. Have the source send the "
-                + "list again";
+            return "The dead letter contains one element of a list whose other elements were applied. Replaying it would replace those elements. "
+                + "Resend the whole list from the producer.";
         if (letter.Reason.Code == "too-large")
-            return "it stands for all items of a station, of which it holds the first. Have the source send them in several records, or raise maxRecordBytes";
+            return "The dead letter covers all items of a station but contains only the first. "
+                + "Resend the items from the producer in several records, or increase maxRecordBytes.";
         if (letter.IsTruncated)
             return string.Create(CultureInfo.InvariantCulture,
-                $"only {letter.Bytes.Length} of its {letter.Length} bytes are kept. Have the source send the record again ({letter.Source} "
-                    + $"offset {letter.Offset})");
+                $"The dead letter contains only {letter.Bytes.Length} of the record's {letter.Length} bytes. Resend the record from the producer "
+                + $"({letter.Source} offset {letter.Offset}).");
         if (!pipeline.Topics.TryGetValue(letter.Source.Topic, out var topic))
-            return $"the pipeline does not declare its topic {letter.Source.Topic}. Declare it first";
+            return $"Topic {letter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
         if (letter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid })
-            return $"each record of {topic.Name} replaces the station's window; this one item would replace all of it. Have the source send the record again";
+            return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
+                + "Resend the record from the producer.";
         return null;
     }
 
     private static string Purpose(string code) => code switch
     {
-        "late-answer" => "it is a module's result that came after its batch was over; its bytes are that result",
-        "call-failed" => "it tells that a module call failed; the module's next trigger calls again",
-        "upload-too-large" => "it is an upload that no topic takes; make the batch or its results smaller (maxRecordBytes)",
-        "bad-envelope" or "bad-replay" => "it is a record of an internal topic that this system did not write, or not this store",
-        _ => "it is for people to read",
+        "late-answer" => "It contains a module result that arrived after its batch had closed.",
+        "call-failed" => "It reports a failed module call. The next trigger calls the module again.",
+        "upload-too-large" => "It contains an upload that exceeds the record size limit (maxRecordBytes). Reduce the size of the batch or of its results.",
+        "bad-envelope" or "bad-replay" => "It contains a record of an internal topic that was written by another application or for another store.",
+        _ => "It is informational only.",
     };
 }

@@ -53,8 +53,9 @@ internal sealed class EnvelopePlan
         StationNames = topic.StationPaths.Where(path => !path.Contains('.')).Select(Encoding.UTF8.GetBytes).ToArray();
         NestedStations = StationNames.Length == topic.StationPaths.Count ? null : new FieldLocator(topic.StationPaths);
         StationPaths = topic.StationPaths;
-        NoId = new Rejection("no-id", $"the item has none of the members {string.Join(", ", StationPaths)}, nor has the record around it or its key a station");
-        NullId = new Rejection("invalid-id", $"null is no id, and nothing else names a station (members {string.Join(", ", StationPaths)})");
+        NoId = new Rejection("no-id",
+            $"No station id was found in the item, the enclosing record or the record key (expected field: {string.Join(", ", StationPaths)}).");
+        NullId = new Rejection("invalid-id", $"The station id is null, and no other id was found (expected field: {string.Join(", ", StationPaths)}).");
         Order = topic.OrderField is null ? null : new FieldLocator([topic.OrderField]);
         var output = OutputRank == NoRank ? [] : new[] { "output"u8.ToArray() };
         Roles = [.. StationNames.Concat(members.Select(member => member.Name)).Concat(output).Select(RoleOf)
@@ -161,7 +162,7 @@ internal sealed class EnvelopePlan
     {
         EnvelopeKind.Object => "an object",
         EnvelopeKind.List => "a list",
-        EnvelopeKind.Output => "an object with the member 'output'",
+        EnvelopeKind.Output => "an object with the field 'output'",
         _ => $"an object with the list '{form.Member}'",
     };
 }

@@ -48,7 +48,7 @@ internal sealed class RecordChunk
     /// <summary>Gives records back: nobody reads their bytes any more. Giving back more than there are is an error.</summary>
     public void Release(int records = 1)
     {
-        if (records <= 0 || records > held) throw new InvalidOperationException($"{records} records are given back to a chunk that holds {held}");
+        if (records <= 0 || records > held) throw new InvalidOperationException($"Cannot release {records} records from a chunk that holds {held}.");
         held -= records;
         if (held > 0) return;
         if (IsOverwriting) buffer.AsSpan(0, used).Fill(Released);

@@ -42,7 +42,11 @@ internal static class RecordKey
         station = default;
         if (key.IsEmpty || ReadRawId(plan.Topic, key) is not { } named) return plan.NoId;
         if (!plan.Topic.Keyed && ContainsValue(item, named.Span))
-            return plan.NoId with { Detail = $"{plan.NoId.Detail}; {JsonText.Display(key.Span)} is the value of a member, which \"station\" could name" };
+            return plan.NoId with
+            {
+                Detail = $"{plan.NoId.Detail} The key {JsonText.Display(key.Span)} equals the value of a field. "
+                    + "If that field is the station id, set \"station\" to its name.",
+            };
         station = StationIds.InCase(named, plan.Topic.IdCase);
         return null;
     }

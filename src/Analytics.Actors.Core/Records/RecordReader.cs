@@ -108,7 +108,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             if (memberRank != EnvelopePlan.NoRank) into.Clear();
             isKeyLater = false;
             var item = best == plan.ObjectRank ? whole : output;
-            if (item.Kind != JsonTokenType.StartObject) Reject(new Rejection("item-not-object", $"the member 'output' is {JsonText.KindName(item.Kind)}"));
+            if (item.Kind != JsonTokenType.StartObject)
+                Reject(new Rejection("item-not-object", $"The field 'output' is {JsonText.KindName(item.Kind)}, but an object is expected."));
             else if (Add(0, ids, whole, item, isOther, (best == plan.ObjectRank ? walk.Duplicate : repeatInOutput) is not null) is { } reason) Reject(reason);
         }
 
@@ -142,7 +143,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             if (end < 0) return JsonScanner.Failed;
             var item = new JsonSlice(at, end - at, kind);
             var conflict = repeat is null ? null : RepeatedFields.FindConflict(item.Of(record), plan.ReadsField);
-            var reason = kind != JsonTokenType.StartObject ? new Rejection("item-not-object", $"the item is {JsonText.KindName(kind)}")
+            var reason = kind != JsonTokenType.StartObject
+                ? new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.")
                 : conflict ?? Add(index, ids, item, item, isOther, repeat is not null);
             if (reason is { } wrong)
             {

@@ -60,7 +60,7 @@ internal static class RecordSplitter
     {
         if (json.IsEmpty)
         {
-            RejectWhole(plan, json, new Rejection("empty", "the record has no value"), into);
+            RejectWhole(plan, json, new Rejection("empty", "The record has no value."), into);
             return;
         }
 
@@ -86,7 +86,7 @@ internal static class RecordSplitter
             var isList = JsonScanner.At(text.Span, JsonScanner.SkipSpace(text.Span, 0)) == '[' && !plan.AllowsList && !plan.IsGlobal
                 && plan.ObjectRank != EnvelopePlan.NoRank;
             if (isRead && text.Equals(json) && !isList) return null;
-            if (!new RecordReader(isList ? plan.AsList : plan, text, into, key).TrySplit()) flaw = StringRepair.InvalidUtf8("a text", text.Span);
+            if (!new RecordReader(isList ? plan.AsList : plan, text, into, key).TrySplit()) flaw = StringRepair.InvalidUtf8("A string", text.Span);
             for (var i = 0; i < into.Rejected.Count; i++) into.Rejected[i] = items?.WithOriginal(into.Rejected[i]) ?? into.Rejected[i];
         }
 

@@ -37,7 +37,7 @@ internal static class StationIds
             if (id.Length is > 1 and <= BytesMax && id[0] != ' ' && id[^1] != ' ' && !id.ContainsAnyExcept(PlainLetters)) return null;
         }
 
-        return ReadUnusual(TypedValue.Of(json), out id) is { } problem ? $"{JsonText.Display(json)} is no id: {problem}" : null;
+        return ReadUnusual(TypedValue.Of(json), out id) is { } problem ? $"{JsonText.Display(json)} is not a valid id: {problem}." : null;
     }
 
     /// <summary>Reads an id that is a text of its own, such as a record's key.</summary>
@@ -46,11 +46,11 @@ internal static class StationIds
     {
         id = LenientText.Trim(text);
         if (id.IsEmpty) return "it is empty";
-        if (id.SequenceEqual("0"u8)) return "0 stands for none";
-        if (id.Length > BytesMax) return $"it has more than {BytesMax} bytes";
-        if (!Utf8.IsValid(id)) return "it is not UTF-8";
-        if (id.IndexOf("\uFFFD"u8) >= 0) return "a character of it is lost";
-        return id.IndexOfAnyInRange((byte)0, (byte)0x1F) >= 0 || id.Contains((byte)0x7F) ? "it has control characters" : null;
+        if (id.SequenceEqual("0"u8)) return "0 represents a missing id";
+        if (id.Length > BytesMax) return $"it is longer than {BytesMax} bytes";
+        if (!Utf8.IsValid(id)) return "it is not valid UTF-8";
+        if (id.IndexOf("\uFFFD"u8) >= 0) return "it contains a corrupted character";
+        return id.IndexOfAnyInRange((byte)0, (byte)0x1F) >= 0 || id.Contains((byte)0x7F) ? "it contains control characters" : null;
     }
 
     /// <summary>The id in the pipeline's letter case.</summary>
@@ -81,9 +81,9 @@ internal static class StationIds
             case JsonTokenType.Number:
                 return ReadNumber(json, out id);
             case JsonTokenType.String when json.Length > SpellingMax:
-                return $"it has more than {BytesMax} bytes";
+                return $"it is longer than {BytesMax} bytes";
             case JsonTokenType.String when JsonText.HasLoneSurrogate(json):
-                return "a character of it is lost";
+                return "it contains a corrupted character";
             case JsonTokenType.String:
                 return ReadText(json.Contains((byte)'\\') && Utf8.IsValid(json) ? JsonText.Decode(json) : json[1..^1], out id);
             case var kind:
@@ -94,16 +94,16 @@ internal static class StationIds
     private static string? ReadNumber(ReadOnlySpan<byte> number, out ReadOnlySpan<byte> id)
     {
         id = number;
-        if (number.IndexOfAny((byte)'e', (byte)'E') >= 0) return "written with an exponent it may have lost digits; send it as text";
+        if (number.IndexOfAny((byte)'e', (byte)'E') >= 0) return "a number with an exponent may have lost digits. Send the id as a string";
         if (number.IndexOf((byte)'.') is var point and >= 0)
         {
-            if (number[(point + 1)..].ContainsAnyExcept((byte)'0')) return "it is a fraction";
+            if (number[(point + 1)..].ContainsAnyExcept((byte)'0')) return "it is not an integer";
             // Programs for tables make floating-point numbers of integers, and of long ones others.
             id = number[..point];
-            if (id.TrimStart((byte)'-').Length > DigitsOfDouble) return "as a floating-point number it has lost digits; send it as text";
+            if (id.TrimStart((byte)'-').Length > DigitsOfDouble) return "a floating-point number of this length has lost digits. Send the id as a string";
         }
 
-        if (id.TrimStart((byte)'-').SequenceEqual("0"u8)) return "0 stands for none";
-        return id.Length > BytesMax ? $"it has more than {BytesMax} bytes" : null;
+        if (id.TrimStart((byte)'-').SequenceEqual("0"u8)) return "0 represents a missing id";
+        return id.Length > BytesMax ? $"it is longer than {BytesMax} bytes" : null;
     }
 }

@@ -59,7 +59,7 @@ internal static class Unwrapping
         if (DescribeUnsupported(inside.Span) is { } foreign) return new Rejection("not-supported", foreign);
         if (layers.Count == topic.Unwrap.Count) return null;
         return new Rejection("wrapped",
-            $"the value is {Describe(layers[topic.Unwrap.Count])}; add \"unwrap\": {Wrappings.Write(layers)} to topic {topic.Name} in the pipeline file");
+            $"The value is {Describe(layers[topic.Unwrap.Count])}. Add \"unwrap\": {Wrappings.Write(layers)} to topic {topic.Name} in the pipeline file.");
     }
 
     /// <summary>What is around a value; null: nothing known.</summary>
@@ -116,12 +116,13 @@ internal static class Unwrapping
         Span<JsonSlice> found = stackalloc JsonSlice[3];
         CloudEvents.TryLocate(value.Span, found);
         if (found[1].HasValue) return new Content(found[1].Of(value));
-        if (found[2].Kind != JsonTokenType.String) return new Content(default, Reason: new Rejection("wrapped", "the event has neither data nor data_base64"));
+        if (found[2].Kind != JsonTokenType.String)
+            return new Content(default, Reason: new Rejection("wrapped", "The CloudEvent has neither data nor data_base64."));
         var reader = new Utf8JsonReader(found[2].Of(value.Span));
         reader.Read();
         return reader.TryGetBytesFromBase64(out var bytes)
             ? new Content(bytes)
-            : new Content(default, Reason: new Rejection("wrapped", "data_base64 of the event is not base64"));
+            : new Content(default, Reason: new Rejection("wrapped", "The data_base64 field of the CloudEvent is not valid Base64."));
     }
 
     private static Content Decompress(Wrapping method, ReadOnlyMemory<byte> value, int bytesMax)
@@ -130,12 +131,12 @@ internal static class Unwrapping
         {
             return Compression.Decompress(method, value, bytesMax) is { } plain
                 ? new Content(plain)
-                : new Content(default, Reason: new Rejection("too-large", $"decompressed the value has more than {bytesMax} bytes (maxRecordBytes)"));
+                : new Content(default, Reason: new Rejection("too-large", $"The decompressed value exceeds the limit of {bytesMax} bytes (maxRecordBytes)."));
         }
         catch (InvalidDataException failure)
         {
             return new Content(default,
-                Reason: new Rejection("wrapped", $"the value begins as a compressed one and cannot be decompressed: {failure.Message}"));
+                Reason: new Rejection("wrapped", $"The value has a compression header but cannot be decompressed: {failure.Message}"));
         }
     }
 
@@ -146,9 +147,9 @@ internal static class Unwrapping
     private static string? DescribeUnsupported(ReadOnlySpan<byte> value)
     {
         if (IsJavaText(value))
-            return "the value is an object's own text, as Java's toString writes it, of which nobody can tell texts from numbers: let the producer write JSON";
+            return "The value looks like the output of Java's toString, in which strings and numbers are ambiguous. Configure the producer to write JSON.";
         return (HasPrefix(value) && !BeginsJson(value[PrefixLength..])) || (value.Length > GuidPrefixLength && value[0] == 1)
-            ? "The value looks like Avro or Protobuf of a schema registry. To read Avro, set kafka.schemaRegistry in the node's configuration, "
+            ? "The value looks like Avro or Protobuf in the schema registry wire format. To read Avro, set kafka.schemaRegistry in the node configuration "
                 + "and replay this dead letter."
             : null;
     }
@@ -166,9 +167,9 @@ internal static class Unwrapping
     {
         Wrapping.Gzip or Wrapping.Zstd or Wrapping.Lz4 or Wrapping.Snappy => $"compressed with {Wrappings.NameOf(layer)}",
         Wrapping.Zlib => "compressed with zlib (deflate)",
-        Wrapping.JsonSchema => "JSON behind the prefix of a schema registry",
-        Wrapping.Connect => "a schema and a payload, as Kafka Connect's JsonConverter writes them",
-        Wrapping.Debezium => "a change event of Debezium (op, before, after)",
-        _ => "a CloudEvent with its data inside",
+        Wrapping.JsonSchema => "JSON with a schema registry prefix",
+        Wrapping.Connect => "a Kafka Connect JsonConverter envelope (schema, payload)",
+        Wrapping.Debezium => "a Debezium change event (op, before, after)",
+        _ => "a CloudEvent in structured mode",
     };
 }

@@ -23,24 +23,25 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         var whole = new SectionDiff(old, given);
         if (from.TimeZone != to.TimeZone || from.StationTimeZone != to.StationTimeZone)
             changes.Add(new("pipeline", whole.Of("timeZone", "stationTimeZone"),
-                "times without a zone are read so from now on; windows keep the times that they have"));
+                "applies to new timestamps without a time zone. Timestamps that are already in windows do not change"));
         if (from.IdCase != to.IdCase)
             changes.Add(new("pipeline", whole.Of("stationIdCase"),
                 "applies to new records. A station whose stored id has another letter case keeps its windows, and a new station receives its records"));
-        if (!SameTables(from.CodeTables, to.CodeTables)) changes.Add(new("pipeline", whole.Of("codeTables"), "modules that use them are made anew"));
+        if (!SameTables(from.CodeTables, to.CodeTables))
+            changes.Add(new("pipeline", whole.Of("codeTables"), "modules that use the code tables are re-created"));
         foreach (var name in from.Topics.Keys.Union(to.Topics.Keys))
         {
             var (before, after) = (from.Topics.GetValueOrDefault(name), to.Topics.GetValueOrDefault(name));
             if (before is null) changes.Add(new($"topic {name}", "added", DescribeSource(after!, to)));
             else if (after is null)
                 changes.Add(new($"topic {name}", "removed",
-                    "read no more, from where it is now; its windows stay in the store, unused, and parts on their way become dead letters (unknown-topic). "
-                        + "Declared again, it goes on where it was"));
+                    "consumption stops at the current offsets. The topic's windows remain in the store unused, and station events in transit become "
+                    + "dead letters (unknown-topic). If you declare the topic again, consumption resumes where it stopped"));
             else
             {
                 CompareTopics(before, after, Written("topics", name), changes, refused);
                 if (after.OutputOf is not null && DescribeSource(before, from) != DescribeSource(after, to))
-                    changes.Add(new($"topic {name}", "how its results come to modules", DescribeSource(after, to)));
+                    changes.Add(new($"topic {name}", "delivery of results to modules", DescribeSource(after, to)));
             }
         }
 
@@ -51,10 +52,10 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             var what = $"module {name}";
             if (!ran && runs)
                 changes.Add(new(what, before is null ? "added" : "enabled",
-                    $"calls begin with the next record of {Topics(after!)}; {Batches(after!)}; its results go to {after!.OutputTopic}"));
+                    $"calls start with {Topics(after!)}; {Batches(after!)}; results are written to {after!.OutputTopic}"));
             else if (ran && !runs)
                 changes.Add(new(what, after is null ? "removed" : "disabled",
-                    "calls stop; what it still owes is answered with nothing, once; open batches of it end without it"));
+                    "calls stop. Each pending call completes once with no result, and the module's open batches close without those results"));
             else if (before is not null && after is not null) CompareModules(before, after, Written("modules", name), changes);
         }
 
@@ -64,18 +65,19 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     }
 
     private static string DescribeSource(TopicConfiguration topic, PipelineConfiguration pipeline) => topic.OutputOf is not { } module
-        ? $"read {DescribeStart(topic.Start)} where the group has no position in it"
+        ? $"consumed {DescribeStart(topic.Start)} if the consumer group has no stored offset"
         : pipeline.IsLocalOutput(topic.Name)
-        ? $"modules that depend on {module} get its results at once{(topic.External ? ", and those that others write there (external) from Kafka" : "")}"
-        : $"read where an enabled module depends on {module}: {pipeline.ConsumeReason(topic)}";
+        ? $"modules that depend on {module} receive its results directly"
+            + (topic.External ? ", and the results of other producers (external) from Kafka" : "")
+        : $"consumed if an enabled module depends on {module}, because {pipeline.ConsumeReason(topic)}";
 
     private static string DescribeStart(StartPosition start) => start.Kind switch
     {
-        StartKind.Earliest => "from its first record on",
-        StartKind.Latest => "from its next record on",
-        StartKind.Timestamp => $"from {RecordTimestamp.Format(start.TimestampMs)} on",
-        StartKind.Group => $"from where consumer group {start.Group} stands",
-        _ => throw new ArgumentOutOfRangeException(nameof(start), start, "reading begins somewhere"),
+        StartKind.Earliest => "from the earliest offset",
+        StartKind.Latest => "from the latest offset",
+        StartKind.Timestamp => $"from {RecordTimestamp.Format(start.TimestampMs)}",
+        StartKind.Group => $"from the committed offsets of consumer group {start.Group}",
+        _ => throw new ArgumentOutOfRangeException(nameof(start), start, "Not a valid start position."),
     };
 
     private static void CompareTopics(
@@ -83,47 +85,51 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     {
         var what = $"topic {before.Name}";
         if (before.Scope != after.Scope)
-            refused.Add(new(what, written.Of("scope"), "remove the topic, apply, and declare it anew: windows of stations and of all are different ones"));
+            refused.Add(new(what, written.Of("scope"),
+                "station windows and global windows are incompatible. Remove the topic, apply the pipeline, and then declare the topic again"));
         if (before.Keyed != after.Keyed) refused.Add(new(what, written.Of("keyed"), RoutingRules.KeyedChangeAdvice));
         if (DescribeFormat(before) != DescribeFormat(after) || before.Registry != after.Registry)
             changes.Add(new(what, written.Of("envelope", "station", "unwrap", "schemaRegistry"),
-                "records are taken apart so from an offset on, in each partition"));
+                "the new record format takes effect at a specific offset in each partition"));
         if (before.TimeField != after.TimeField || before.AheadMaxMs != after.AheadMaxMs)
-            changes.Add(new(what, written.Of("time", "maxAhead"), "counts for what comes from now on"));
+            changes.Add(new(what, written.Of("time", "maxAhead"), "applies to new records"));
         var isOtherShape = before.Mode != after.Mode || before.Shape != after.Shape || before.DeviceField != after.DeviceField;
         if (isOtherShape)
             changes.Add(new(what, written.Of("mode", "shape", "device"),
-                KindOf(before) == KindOf(after) ? "windows keep what still fits" : "windows are of another kind: emptied"));
+                KindOf(before) == KindOf(after) ? "windows keep the data that is still compatible" : "windows are cleared, because their type changes"));
         if (before.Window != after.Window)
-            changes.Add(new(what, written.Of("window"), after.Window > before.Window ? "windows are kept, and grow" : "windows are cut to the newest"));
+            changes.Add(new(what, written.Of("window"),
+                after.Window > before.Window ? "windows keep their data and grow" : "windows are truncated to the newest entries"));
         if (before.PeriodMs != after.PeriodMs || before.Align != after.Align)
-            changes.Add(new(what, written.Of("period", "align"), "rows of windows that do not fall on it are left out"));
+            changes.Add(new(what, written.Of("period", "align"), "window rows that do not align with the new periods are dropped"));
         if (before.TimeZone != after.TimeZone)
-            changes.Add(new(what, written.Of("timeZone"), "its times without a zone are read so from now on; windows keep the times that they have"));
-        if (before.TtlMs != after.TtlMs) changes.Add(new(what, written.Of("ttl"), "what is older is dropped"));
+            changes.Add(new(what, written.Of("timeZone"),
+                "applies to new timestamps without a time zone. Timestamps that are already in windows do not change"));
+        if (before.TtlMs != after.TtlMs) changes.Add(new(what, written.Of("ttl"), "entries older than the ttl are dropped"));
         if (before.Triggers != after.Triggers)
-            changes.Add(new(what, written.Of("triggers"), after.Triggers ? "its records call modules" : "its records call no module any more"));
+            changes.Add(new(what, written.Of("triggers"), after.Triggers ? "its records trigger module calls" : "its records stop triggering module calls"));
         if (before.OutOfRange != after.OutOfRange || before.Start != after.Start)
-            changes.Add(new(what, written.Of("start", "outOfRange"), "counts where a partition has no position, or one outside its log"));
+            changes.Add(new(what, written.Of("start", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
         if (ShapeText(before) != ShapeText(after))
             changes.Add(new(what, written.Of(["fields", "fill", "pad", "absent", "orderBy", .. isOtherShape ? [] : new[] { "shape" }]),
-                "the next call sees it so; windows keep what still fits"));
+                "applies from the next module call. Windows keep the data that is still compatible"));
     }
 
     private static void CompareModules(ModuleConfiguration before, ModuleConfiguration after, SectionDiff written, List<PlannedChange> changes)
     {
         var what = $"module {before.Name}";
         if (!before.Topics.SequenceEqual(after.Topics))
-            changes.Add(new(what, written.Of("topics", "dependsOn"), "calls see the others from their next one on"));
-        if (before.Batch != after.Batch) changes.Add(new(what, written.Of("batch"), "open batches end by the new lengths and deadlines"));
+            changes.Add(new(what, written.Of("topics", "dependsOn"), "the module receives the new inputs from its next call"));
+        if (before.Batch != after.Batch) changes.Add(new(what, written.Of("batch"), "open batches close according to the new lengths and deadlines"));
         if (before.OutputTopic != after.OutputTopic)
-            changes.Add(new(what, written.Of("output"), "results go there; what waits to leave goes where it was to go"));
-        if (before.Code != after.Code || before.Python != after.Python) changes.Add(new(what, written.Of("code", "python"), "its next calls run there"));
+            changes.Add(new(what, written.Of("output"), "new results are written to the new topic. Results in the outbox still go to the previous topic"));
+        if (before.Code != after.Code || before.Python != after.Python)
+            changes.Add(new(what, written.Of("code", "python"), "subsequent calls use the new code or interpreter"));
         // Their values may be nobody else's business.
-        if (before.Settings != after.Settings) changes.Add(new(what, "settings", "its next calls have them"));
+        if (before.Settings != after.Settings) changes.Add(new(what, "settings", "subsequent calls use the new settings"));
         if (!HasSameCallOptions(before, after))
             changes.Add(new(what, written.Except("enabled", "topics", "batch", "output", "code", "python", "settings"),
-                "counts for its next calls; what is owed stays owed"));
+                "applies to subsequent calls. Pending calls are kept"));
     }
 
     // Compares all options that are not reported separately, so that a new module option is covered without being listed here.
@@ -160,14 +166,14 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
 
     private static string Topics(ModuleConfiguration module) =>
         module.TriggerOnEvent || module.Span is not null
-        ? string.Join(", ", module.TriggerTopics ?? module.Topics)
-        : $"its interval of {Duration(module.IntervalMs)}";
+        ? $"the next record of {string.Join(", ", module.TriggerTopics ?? module.Topics)}"
+        : $"the next interval of {Duration(module.IntervalMs)}";
 
     private static string Batches(ModuleConfiguration module) => module.Batch.Kind switch
     {
-        BatchKind.Record => $"a batch a record, deadline {Duration(module.Batch.DeadlineMs)}",
-        BatchKind.Window => $"batches by windows of {Duration(module.Batch.LengthMs)}",
-        _ => "each result alone",
+        BatchKind.Record => $"one batch per record, with a deadline of {Duration(module.Batch.DeadlineMs)}",
+        BatchKind.Window => $"one batch per event-time window of {Duration(module.Batch.LengthMs)}",
+        _ => "one record per result",
     };
 
     private static string Duration(long? ms) => ms is { } known ? DurationText.Of(known) : "none";

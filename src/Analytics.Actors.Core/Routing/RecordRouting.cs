@@ -190,13 +190,13 @@ internal sealed class RecordRouting
         wrong = "";
         if (!Origin.TryParse(record.Origin, out var origin) || origin.Store != settings.StoreId)
         {
-            wrong = $"it is of another store: origin '{record.Origin}', this store is '{settings.StoreId}'";
+            wrong = $"The replayed record belongs to another store. Its origin is '{record.Origin}', and this store is '{settings.StoreId}'.";
             return null;
         }
 
         if (WireMessages.Read(ReplayedRecord.Parser, record.Value.Span, out wrong) is not { } replayed) return null;
         if (replayed.From is not null) return replayed;
-        wrong = "it does not say which dead letter it is of";
+        wrong = "The replayed record does not identify its dead letter.";
         return null;
     }
 
@@ -208,7 +208,7 @@ internal sealed class RecordRouting
     }
 
     private void RouteUnknown(in Source source, RejectedForm form, RoutedRecord into) =>
-        RouteRejected(source, new Rejection("unknown-topic", "the pipeline does not declare this topic"), form, into);
+        RouteRejected(source, new Rejection("unknown-topic", "The topic is not declared in the pipeline."), form, into);
 
     private void RouteRejected(in Source source, Rejection reason, RejectedForm form, RoutedRecord into)
     {
@@ -286,8 +286,8 @@ internal sealed class RecordRouting
             foreach (ref readonly var item in split.ItemsOf(part)) bytes += item.Length;
             if (bytes > settings.RecordBytesMax - EnvelopeBytes)
             {
-                var tooLarge =
-                    new Rejection("too-large", $"the part has {bytes} bytes; at most {settings.RecordBytesMax - EnvelopeBytes} can be sent (maxRecordBytes)");
+                var tooLarge = new Rejection("too-large",
+                    $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - EnvelopeBytes} bytes (maxRecordBytes).");
                 AddRejected(source, new RejectedItem(part.Index, tooLarge, split.Items[part.FirstItem]) { Station = part.Station }, into.Events);
                 continue;
             }

@@ -45,8 +45,8 @@ internal static class RoutingRules
 
     /// <summary>The advice for a user who tries to change which shards read a topic.</summary>
     public const string KeyedChangeAdvice =
-        "whoever reads a topic has its positions and marks, so it stays as it is, also where the topic was away meanwhile: use a topic of another name, or "
-            + "begin with a new group and a new database";
+        "\"keyed\" cannot change, even after the topic was removed, because the shards that read the topic store its offsets and deduplication state. "
+        + "Use a different topic name, or start with a new consumer group and a new database";
 
     /// <summary>
     /// Who reads each source topic. It stays pinned too, also where a topic was away for a while: one that all shards read
@@ -86,7 +86,7 @@ internal static class RoutingRules
 
     /// <summary>What to tell a user whose configuration changes rules that the store has pinned.</summary>
     public static string Explain(IReadOnlyList<ChangedRule> changed) =>
-        "The routing rules of this group are pinned, because records routed before and after a change would be lost or doubled: "
+        "The routing rules of this consumer group cannot change, because records could be lost or duplicated: "
         + string.Join("; ", changed.Select(rule => $"{rule.Name} is \"{rule.Stored}\" in the store and \"{rule.Given}\" in the configuration"))
-        + ". Take the change back, or begin with a new group and a new database.";
+        + ". Revert the change, or start with a new consumer group and a new database.";
 }

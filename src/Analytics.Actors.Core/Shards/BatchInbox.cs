@@ -54,7 +54,8 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         if (envelope.Answers.Count == 0) return;
         if (!Origin.TryParse(envelope.Origin, out var origin) || (origin.Store != settings.StoreId && !settings.EarlierStores.Contains(origin.Store)))
         {
-            outputs.Reject(BadEnvelope(record, $"answers of another store: origin '{envelope.Origin}', this store is '{settings.StoreId}'", nowMs));
+            outputs.Reject(BadEnvelope(
+                record, $"The outcomes belong to another store. Their origin is '{envelope.Origin}', and this store is '{settings.StoreId}'.", nowMs));
             return;
         }
 

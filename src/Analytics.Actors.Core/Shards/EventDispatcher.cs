@@ -155,7 +155,7 @@ internal sealed class EventDispatcher(
         // The topic may have been removed, or its scope changed, since the event was routed.
         if (TopicOf(name) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global)
         {
-            RejectAll(record, part, arrived, new Rejection("unknown-topic", "the pipeline does not declare this topic"), nowMs);
+            RejectAll(record, part, arrived, new Rejection("unknown-topic", "The topic is not declared in the pipeline."), nowMs);
             return;
         }
 

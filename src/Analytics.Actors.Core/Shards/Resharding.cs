@@ -103,28 +103,30 @@ internal sealed class Resharding
             .Select(position => position.Position.Partition.Topic).FirstOrDefault() is not { } topic)
             return;
         throw new StoreRefusedException(
-            $"{topic} is keyed by station, and more than {count} of its partitions are read: a keyed topic has as many partitions as there are shards.");
+            $"Topic {topic} is keyed by station, and more than {count} of its partitions are consumed. "
+            + "The partition count of a keyed topic must equal the shard count.");
     }
 
     private IEnumerable<string> FindMissing()
     {
-        if (stored.Waiting > 0) yield return $"{stored.Waiting} outputs and messages of shards have not been sent";
+        if (stored.Waiting > 0) yield return $"{stored.Waiting} output records and messages between shards have not been sent yet.";
         foreach (var positions in stored.Positions.Where(position => !IsPerShard(position.Position.Partition.Topic)
             && !passedOver.Contains(position.Position.Partition.Topic)).GroupBy(position => position.Position.Partition).OrderBy(group => group.Key))
         {
             var places = positions.Select(position => (position.Position.Incarnation, position.Position.Next)).Distinct().ToList();
             if (places.Count > 1 || positions.Count() < stored.Count)
             {
-                yield return $"the shards stand at different places in {positions.Key}, from {places.Min(place => place.Next)} "
-                    + $"to {places.Max(place => place.Next)}; "
-                    + $"if nobody can read it any more, --pass-over {positions.Key.Topic} has all of them go on at the furthest, should it come back";
+                yield return $"The shards are at different offsets in {positions.Key}, from {places.Min(place => place.Next)} "
+                    + $"to {places.Max(place => place.Next)}. If the topic cannot be read, use --pass-over {positions.Key.Topic}. "
+                    + "All shards then resume at the highest offset if the topic becomes available again.";
                 continue;
             }
 
             // Of a store that was upgraded shards may have heard of more than they have read.
             var source = $"p|{positions.Key.Topic}|{places[0].Incarnation}|{positions.Key.Partition}";
             if (stored.Dedup.Any(mark => mark.Mark.Source == source && mark.Mark.Highest.Offset >= places[0].Next))
-                yield return $"{positions.Key} has still to be read up to where an earlier release was: start the nodes, and stop them when they have read it";
+                yield return $"{positions.Key} has not been consumed up to the offset that an earlier release reached. "
+                    + "Start the nodes, and stop them when they have caught up.";
         }
     }
 

@@ -293,7 +293,7 @@ internal sealed class Shard
     /// <param name="release">True for the owner's last checkpoint before a graceful release.</param>
     public ShardCheckpoint TakeCheckpoint(bool release, long nowMs)
     {
-        if (committing is not null) throw new InvalidOperationException($"A checkpoint of shard {Id} is under way.");
+        if (committing is not null) throw new InvalidOperationException($"A checkpoint of shard {Id} is already in progress.");
         if (IsOutdated) return TakeAckCheckpoint();
         if (release)
         {

@@ -29,7 +29,7 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
         }
     }
 
-    public Station this[string key] => TryGetValue(key, out var station) ? station : throw new KeyNotFoundException($"There is no station {key}.");
+    public Station this[string key] => TryGetValue(key, out var station) ? station : throw new KeyNotFoundException($"Station \"{key}\" was not found.");
 
     private int Mask => slots.Length - 1;
 

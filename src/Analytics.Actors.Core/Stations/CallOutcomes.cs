@@ -24,7 +24,7 @@ internal static class CallOutcomes
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationMs);
                 return alone;
             case CallOutcomeKind.Nothing:
-                Report(station, trigger, Outcome.Nothing, default, outcome.Reason.Length > 0 ? outcome.Reason : "the module returned nothing", nowMs,
+                Report(station, trigger, Outcome.Nothing, default, outcome.Reason.Length > 0 ? outcome.Reason : "the module returned no result", nowMs,
                     outcome.DurationMs);
                 return null;
             default:

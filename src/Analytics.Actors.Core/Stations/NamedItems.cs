@@ -19,7 +19,7 @@ internal struct NamedItems<T> : IReadOnlyDictionary<string, T>
     /// <summary>The items themselves, in the order in which they came.</summary>
     public readonly ItemList All => new(items);
 
-    public readonly T this[string name] => TryGetValue(name, out var item) ? item : throw new KeyNotFoundException($"There is no {name}.");
+    public readonly T this[string name] => TryGetValue(name, out var item) ? item : throw new KeyNotFoundException($"Item \"{name}\" was not found.");
 
     public readonly IEnumerable<string> Keys => items?.Select(item => item.Name) ?? [];
 

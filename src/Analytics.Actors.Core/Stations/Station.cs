@@ -20,7 +20,7 @@ namespace Analytics.Actors.Core.Stations;
 /// content of the windows when it fired, regardless of when the call runs.</remarks>
 internal sealed class Station
 {
-    private const string RemovedReason = "the record has no value: the station has nothing of the topic any more";
+    private const string RemovedReason = "a record without a value (tombstone) deleted the station's data for this topic";
 
     private readonly StationKey key;
     private StationWindows windows = new();
@@ -234,7 +234,7 @@ internal sealed class Station
     /// </summary>
     internal IReadOnlyList<Trigger> Cancel(StationCommand order, long nowMs)
     {
-        var reason = order == StationCommand.Forget ? "the station was forgotten" : StationCalls.PausedReason;
+        var reason = order == StationCommand.Forget ? "the station's state was deleted (forget)" : StationCalls.PausedReason;
         var running = calls.CancelAll(this, reason, nowMs);
         IsPaused = order == StationCommand.Pause;
         isDirty = true;
@@ -367,7 +367,7 @@ internal sealed class Station
         window.TrackRecord(nowMs, change.Joined.Count == 0);
         if (change.Joined.Count == 0)
         {
-            var why = change.Rejected.Count > 0 ? change.Rejected[0].Reason.ToString() : "no order in the part";
+            var why = change.Rejected.Count > 0 ? change.Rejected[0].Reason.ToString() : "the record contains no charging order for the station";
             ReportNoResult(Context.Outcomes, Id, part, "invalid: " + why, nowMs);
         }
         else

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Core.Stations;
 internal struct StationCalls
 {
     public const string PausedReason = "the station is paused";
-    private const string NoOutputReason = "the modules that it depends on gave no result";
+    private const string NoOutputReason = "the module's dependencies returned no result";
 
     private NamedItems<ModuleQueue> queues;
 
@@ -91,7 +91,7 @@ internal struct StationCalls
         for (var index = 0; index < owed.Length; index++)
         {
             if (wave.Find(owed[index].Module) is null)
-                CallOutcomes.ReportNoResult(station, owed[index].Module, owed[index].Debt, "the module is gone or no longer triggered by this topic", nowMs);
+                CallOutcomes.ReportNoResult(station, owed[index].Module, owed[index].Debt, "the module was removed or is not triggered by this topic", nowMs);
         }
     }
 
@@ -212,7 +212,7 @@ internal struct StationCalls
         foreach (var queue in queues.All)
         {
             if (modules.ContainsKey(queue.Name)) continue;
-            CancelQueue(station, queue, "the module is gone", nowMs);
+            CancelQueue(station, queue, "the module was removed or disabled", nowMs);
             queues.Remove(queue.Name);
             station.CoreIsDirty = true;
         }
@@ -221,7 +221,7 @@ internal struct StationCalls
         {
             var module = modules[queue.Name];
             foreach (var trigger in queue.TakeCrashed(CrashesBeforeIsolation(module) + 1))
-                Fail(station, module, trigger, $"the process ended {trigger.Crashes} times during this call", nowMs);
+                Fail(station, module, trigger, $"the process terminated {trigger.Crashes} times during this call", nowMs);
         }
 
         // A trigger may wait for a call whose module was removed.
@@ -362,7 +362,7 @@ internal struct StationCalls
         return null;
     }
 
-    private static string NotReady(IReadOnlyList<string> missing) => "not ready: no data of " + string.Join(", ", missing);
+    private static string NotReady(IReadOnlyList<string> missing) => "not ready: no data from " + string.Join(", ", missing);
 
     private static void Capture(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {

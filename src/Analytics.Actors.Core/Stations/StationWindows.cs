@@ -144,7 +144,7 @@ internal struct StationWindows()
             if (power < capacity * Beyond) return;
             ref var notices = ref grid.Context.Times.Warn();
             notices.OtherUnit++;
-            notices.UnitHint = string.Create(CultureInfo.InvariantCulture, $"{power:0.###} where its {WindowPlan.Capacity} is {capacity:0.###}");
+            notices.UnitHint = string.Create(CultureInfo.InvariantCulture, $"{power:0.###}, but {WindowPlan.Capacity} is {capacity:0.###}");
             return;
         }
     }

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Core.Times;
 internal sealed class LocalClock : IEquatable<LocalClock>
 {
     public const string Form =
-        "an offset from UTC such as \"+08:00\", \"-03:30\" or \"Z\", at most 14 hours, or a zone of the IANA database such as \"Europe/Berlin\"";
+        "a UTC offset of at most 14 hours, such as \"+08:00\", \"-03:30\" or \"Z\", or an IANA time zone, such as \"Europe/Berlin\"";
 
     private const long DayMs = 86_400_000;
     private static readonly Instant KnownFrom = Instant.FromUtc(1970, 1, 1, 0, 0), KnownTo = Instant.FromUtc(2200, 1, 1, 0, 0);

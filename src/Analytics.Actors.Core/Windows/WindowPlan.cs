@@ -210,12 +210,12 @@ internal sealed class WindowPlan
     }
 
     private Rejection NoValues(bool hasKeys, IEnumerable<string> members) =>
-        new("no-values",
-            $"none of {string.Join(", ", (hasKeys || KeysSlot < 0 ? [] : new[] { Topic.Grid?.Keys ?? Topic.Aligned!.Keys }).Concat(members))} is there");
+        new("no-values", "The item has none of the expected fields: "
+            + $"{string.Join(", ", (hasKeys || KeysSlot < 0 ? [] : new[] { Topic.Grid?.Keys ?? Topic.Aligned!.Keys }).Concat(members))}.");
 
     /// <param name="value">As it is written; empty where it says no more.</param>
     public static Rejection WrongType(string member, JsonTokenType found, FieldType due, ReadOnlySpan<byte> value = default) =>
-        new("wrong-type", $"{member} is {JsonText.KindName(found)} where {Name(due)} is due{(value.IsEmpty ? "" : ": ")}{JsonText.Display(value)}");
+        new("wrong-type", $"{member} is {JsonText.KindName(found)}, but {Name(due)} is expected.{(value.IsEmpty ? "" : " Value: ")}{JsonText.Display(value)}");
 
     private Rejection? CompareLists(ReadOnlySpan<byte> json, ReadOnlySpan<JsonSlice> found)
     {
@@ -232,7 +232,7 @@ internal sealed class WindowPlan
         {
             var slice = found[field.Slot];
             if (slice.Kind != JsonTokenType.StartArray || field.Slot == counted || JsonList.Count(slice.Of(json)) is var count && count == length) continue;
-            return new Rejection("wrong-type", $"{field.Source} has {count} values where {length} are due");
+            return new Rejection("wrong-type", $"The list {field.Source} has length {count}, but length {length} is expected.");
         }
 
         return null;
@@ -250,12 +250,12 @@ internal sealed class WindowPlan
 
     private static string Name(FieldType due) => due switch
     {
-        FieldType.Text => "a text",
+        FieldType.Text => "a string",
         FieldType.Number => "a number",
         FieldType.Boolean => "a boolean",
         FieldType.List => "a list",
         FieldType.Object => "an object",
-        _ => "anything",
+        _ => "any value",
     };
 
     private static IEnumerable<string> HeadsOf(string path) =>

@@ -110,7 +110,7 @@ internal static class Compression
         var declared = Snappy.GetUncompressedLength(block);
         if (declared > bytesMax) return null;
         if (declared < 0 || declared > (long)block.Length * SnappyRatioMax)
-            throw new InvalidDataException($"a block of {block.Length} bytes cannot hold the {declared} bytes that it declares");
+            throw new InvalidDataException($"A block of {block.Length} bytes declares an impossible uncompressed size of {declared} bytes.");
         return Snappy.DecompressToArray(block);
     }
 
@@ -121,9 +121,9 @@ internal static class Compression
         while (frames.Length > 0)
         {
             var length = frames.Length < HeaderBytes ? int.MaxValue : (int)(BinaryPrimitives.ReadUInt32LittleEndian(frames) >> 8);
-            if (length > frames.Length - HeaderBytes) throw new InvalidDataException("the last chunk is truncated");
+            if (length > frames.Length - HeaderBytes) throw new InvalidDataException("The last chunk is truncated.");
             if (frames[0] == Compressed && (uint)Snappy.GetUncompressedLength(frames.Slice(HeaderBytes, length)[ChecksumBytes..]) > SnappyChunkMax)
-                throw new InvalidDataException($"a chunk declares more than {SnappyChunkMax} bytes");
+                throw new InvalidDataException($"A chunk declares more than {SnappyChunkMax} bytes.");
             frames = frames[(HeaderBytes + length)..];
         }
     }
@@ -134,7 +134,7 @@ internal static class Compression
         while (blocks.Length > 0)
         {
             var length = blocks.Length < sizeof(int) ? -1 : BinaryPrimitives.ReadInt32BigEndian(blocks);
-            if (length <= 0 || length > blocks.Length - sizeof(int)) throw new InvalidDataException("a block has not the length that it says");
+            if (length <= 0 || length > blocks.Length - sizeof(int)) throw new InvalidDataException("A block does not have its declared length.");
             if (DecompressBlock(blocks.Slice(sizeof(int), length), bytesMax - (int)undone.Length) is not { } block) return null;
             undone.Write(block);
             blocks = blocks[(sizeof(int) + length)..];

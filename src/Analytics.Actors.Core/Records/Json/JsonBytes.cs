@@ -66,7 +66,7 @@ internal static class JsonBytes
             return to.AddNumber(whole).Add(part == 0 ? [] : fraction.TrimEnd((byte)'0'));
         }
 
-        if (!double.IsFinite(number)) throw new ArgumentException($"JSON has no number {number}.", nameof(number));
+        if (!double.IsFinite(number)) throw new ArgumentException($"JSON cannot represent the number {number}.", nameof(number));
         Utf8Formatter.TryFormat(number, to.GetSpan(NumberBytesMax), out var length);
         to.Advance(length);
         return to;

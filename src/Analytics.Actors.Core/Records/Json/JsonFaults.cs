@@ -27,7 +27,7 @@ internal static class JsonFaults
         }
         catch (JsonException)
         {
-            if (!Utf8.IsValid(json)) return StringRepair.InvalidUtf8("the record", json);
+            if (!Utf8.IsValid(json)) return StringRepair.InvalidUtf8("The record", json);
             var (at, expected) = Locate(json, JsonScanner.SkipSpace(json, end), last, isObject.Count == 0 ? null : isObject.Peek());
             return NotJson("record", json, at, expected);
         }

@@ -103,7 +103,7 @@ internal static class JsonText
     /// <summary>The words used in rejections for a JSON value.</summary>
     public static string KindName(JsonTokenType kind) => kind switch
     {
-        JsonTokenType.String => "text",
+        JsonTokenType.String => "a string",
         JsonTokenType.Number => "a number",
         JsonTokenType.True or JsonTokenType.False => "a boolean",
         JsonTokenType.StartArray => "a list",

@@ -47,8 +47,9 @@ internal static class StringRepair
         }
 
         // Common Chinese characters have two bytes, both of them high; accented letters one, among others.
-        var encoding = text.Count((byte)0) > text.Length / 4 ? "UTF-16 that was cut" : areEven ? "GBK" : areSingle ? "windows-1252" : null;
-        return new Rejection("invalid-utf8", $"{what} is not UTF-8{(encoding is null ? "" : $", but probably {encoding}")}: let the producer write UTF-8");
+        var encoding = text.Count((byte)0) > text.Length / 4 ? "truncated UTF-16" : areEven ? "GBK" : areSingle ? "windows-1252" : null;
+        return new Rejection("invalid-utf8",
+            $"{what} is not valid UTF-8{(encoding is null ? "" : $" (probably {encoding})")}. Configure the producer to write UTF-8.");
     }
 
     /// <returns>The length of the escape sequence in bytes.</returns>

@@ -53,7 +53,7 @@ internal ref partial struct LenientReader
         json = source.Span;
     }
 
-    private static readonly Rejection TooDeep = new("too-deep", $"a record has at most {RecordSplitter.DepthMax} levels of objects and lists");
+    private static readonly Rejection TooDeep = new("too-deep", $"The record exceeds the maximum nesting depth of {RecordSplitter.DepthMax} levels.");
 
     /// <summary>What a text means; the same memory where that is what it says, null where it is not JSON even so, or cannot be used.</summary>
     public static ReadOnlyMemory<byte>? Read(ReadOnlyMemory<byte> text, ValueSchema due)
@@ -266,7 +266,7 @@ internal ref partial struct LenientReader
     private byte[]? RepairString(int at, int end)
     {
         var mended = StringRepair.Repair(json[at..end]);
-        if (mended is not null && !Utf8.IsValid(mended)) flaw ??= StringRepair.InvalidUtf8("a text", json[at..end]);
+        if (mended is not null && !Utf8.IsValid(mended)) flaw ??= StringRepair.InvalidUtf8("A string", json[at..end]);
         return mended;
     }
 

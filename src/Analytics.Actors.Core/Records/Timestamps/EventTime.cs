@@ -15,7 +15,7 @@ namespace Analytics.Actors.Core.Records.Timestamps;
 internal static class EventTime
 {
     /// <summary>What a time may look like, for messages.</summary>
-    public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or seconds, milliseconds, microseconds or nanoseconds since 1970";
+    public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
 
     private const int TextMax = 64;
     private const long DayMs = 86_400_000;

@@ -42,13 +42,13 @@ internal static class RecordTimestamp
 
     /// <summary>Why nobody can say into which span of event time a part falls.</summary>
     public static readonly Rejection NoTime =
-        new(NoneCode, "the record has neither a Kafka timestamp that is a time nor one of its own, so nobody knows into which span of time it falls");
+        new(NoneCode, "The record has neither a valid Kafka timestamp nor an event time, so it cannot be assigned to an event-time window.");
 
     /// <summary>Why a part is refused by a shard whose clock shows <paramref name="clockMs"/>.</summary>
     public static Rejection Ahead(long timestampMs, long clockMs) =>
         new(AheadCode,
-            $"the record is of {Format(timestampMs)} by its Kafka timestamp, and came at {Format(clockMs)}: it falls into a span of time further ahead of the "
-                + $"clock than maxTimestampAheadSeconds allows");
+            $"The record has the Kafka timestamp {Format(timestampMs)} but arrived at {Format(clockMs)}. "
+            + "Its event-time window is further in the future than maxTimestampAheadSeconds allows.");
 
     /// <summary>Formats a time in UTC for messages. A number outside the valid range is printed unchanged.</summary>
     public static string Format(long timeMs) => timeMs is >= 0 and <= MaxMs

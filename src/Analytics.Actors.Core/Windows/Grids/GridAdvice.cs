@@ -26,9 +26,9 @@ internal static class GridAdvice
         var part = new[] { "", around }.Distinct()
             .SelectMany(path => rows.SelectMany(row => Members(At(row, path))).Select(name => path + name).Distinct()).Except(known)
             .OrderBy(path => At(rows[0], path) is { ValueKind: JsonValueKind.Number }).FirstOrDefault(TellsApart);
-        return part is null ? "nothing beside them tells these keys apart, so their sender has to"
-            : part.Contains("hour", StringComparison.OrdinalIgnoreCase) ? $"{part} belongs to their time, which one member has to name whole"
-            : $"\"keys\": [\"{part}\", \"{keys}\"] tells them apart";
+        return part is null ? "No other field distinguishes these keys, so the producer must make them unique"
+            : part.Contains("hour", StringComparison.OrdinalIgnoreCase) ? $"The field {part} is part of the time. Send the full timestamp in one field"
+            : $"Set \"keys\": [\"{part}\", \"{keys}\"] to distinguish the keys";
 
         // No number of a measurement: what names a cabinet comes again.
         bool TellsApart(string path)

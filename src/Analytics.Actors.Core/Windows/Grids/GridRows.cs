@@ -309,7 +309,7 @@ internal sealed class GridRows(WindowPlan plan)
 
     // The window ends at its newest row: one that cannot be would take the place of all others.
     private static Rejection TooFarAhead(long timeMs) =>
-        new("time-ahead", $"the row is of {RecordTimestamp.Format(timeMs)}, further ahead of the clock than a time can be; the topic's maxAhead allows more");
+        new("time-ahead", $"The row's timestamp {RecordTimestamp.Format(timeMs)} is too far in the future. To accept it, increase the topic's \"maxAhead\".");
 
     [SkipLocalsInit]
     private Rejection? ReadAny(ReadOnlySpan<byte> item, out ParsedTime written, out int[] keys)
@@ -317,7 +317,7 @@ internal sealed class GridRows(WindowPlan plan)
         (written, keys) = (default, []);
         layout.Reset();
         var kind = ItemValidator.Kind(item);
-        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"the row is {JsonText.KindName(kind)}");
+        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The row is {JsonText.KindName(kind)}, but an object is expected.");
         var found = JsonSlice.Buffer(stackalloc JsonSlice[64], plan.Locator.SlotCount);
         if (!plan.Locator.TryLocate(item, found)) return ItemValidator.NotJson;
 
@@ -335,10 +335,10 @@ internal sealed class GridRows(WindowPlan plan)
         return null;
     }
 
-    private Rejection WithoutTime(ReadOnlySpan<byte> item) => new("bad-time", $"the row has no {plan.Topic.TimeField}; "
-        + (GridAdvice.FindTime(plan, item) is { } member ? $"\"time\": \"{member}\" takes its {member}"
-            : HasSeenMultiRow ? "no other member looks like its time, which each row of a record has to name"
-            : "\"time\": \"record\" takes that of its record"));
+    private Rejection WithoutTime(ReadOnlySpan<byte> item) => new("bad-time", $"The row has no field {plan.Topic.TimeField}. "
+        + (GridAdvice.FindTime(plan, item) is { } member ? $"Set \"time\": \"{member}\" to use the field {member}."
+            : HasSeenMultiRow ? "No other field looks like a timestamp. Each row of a record must have its own timestamp."
+            : "Set \"time\": \"record\" to use the Kafka timestamp."));
 
     // Some producers omit zero values, so the row of an idle hour has only its time and station.
     private bool HasOnlyTime(ReadOnlySpan<byte> item)
@@ -386,9 +386,9 @@ internal sealed class GridRows(WindowPlan plan)
         var list = slice.Of(item);
         if (plan.KeyPartSlots.Length > 0)
         {
-            if (JsonList.Elements(list).Exists(key => !key.HasValue)) return new Rejection("wrong-type", $"{path} holds null");
+            if (JsonList.Elements(list).Exists(key => !key.HasValue)) return new Rejection("wrong-type", $"The list {path} contains null.");
             if (JoinKeys(item, found, list) is not { } joined)
-                return new Rejection("wrong-type", $"{string.Join(", ", plan.Topic.Grid.KeyParts)}: a list is not as long as {path}");
+                return new Rejection("wrong-type", $"A list in {string.Join(", ", plan.Topic.Grid.KeyParts)} does not have the same length as {path}.");
             list = joined;
         }
 
@@ -404,7 +404,8 @@ internal sealed class GridRows(WindowPlan plan)
         {
             keys[i] = Keys.IdOf(elements[i].Of(list), elements[i].Kind);
             if (keys[i] < 0)
-                return new Rejection("wrong-type", $"{path} holds {JsonText.KindName(elements[i].Kind)} where texts or integers of at most 256 bytes are due");
+                return new Rejection("wrong-type",
+                    $"The list {path} contains {JsonText.KindName(elements[i].Kind)}, but keys must be strings or integers of at most 256 bytes.");
         }
 
         (lastKeyList, lastKeys) = (list.ToArray(), keys);

@@ -303,14 +303,14 @@ internal sealed class GridWindow : TopicWindow
                 // Mostly the last period says already that all is well.
                 if (column is not null && largest > column.Largest(held!.Count - 1, 1) * JumpFrom)
                     before[series] = Math.Max(before[series], column.Largest(0, held.Count));
-                (string How, double Than)? jump = IsJump(largest, before[series]) ? ("behind", before[series])
-                    : held is null && before[series] == 0 && largest >= HugeKw && IsJump(largest, others[series]) ? ("where others have", others[series])
+                (string How, double Than)? jump = IsJump(largest, before[series]) ? ("earlier values reached", before[series])
+                    : held is null && before[series] == 0 && largest >= HugeKw && IsJump(largest, others[series]) ? ("other stations reached", others[series])
                     : null;
                 if (jump is var (how, than))
                 {
                     ref var notices = ref Context.Times.Warn();
                     notices.OtherUnit++;
-                    notices.UnitHint = string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{largest:0.###} {how} {than:0.###} at most");
+                    notices.UnitHint = string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{largest:0.###}, but {how} at most {than:0.###}");
                     return;
                 }
 
@@ -344,9 +344,9 @@ internal sealed class GridWindow : TopicWindow
             }
 
             if (Plan.KeysSlot >= 0 && grid.Keys.Length == 0 && Array.TrueForAll(grid.Single, column => column is null))
-                return $"{Topic.Grid!.Keys} and no value";
+                return $"{Topic.Grid!.Keys} and no values";
             return lacking is null || !isHeard ? null
-                : $"{lacking}: {(Topic.Fill switch { FillStrategy.Zero => "0", FillStrategy.Missing => "null", _ => "what \"fill\" says" })} stands there";
+                : $"{lacking} (filled {(Topic.Fill switch { FillStrategy.Zero => "with 0", FillStrategy.Missing => "with null", _ => "per \"fill\"" })})";
         }
     }
 
@@ -376,14 +376,16 @@ internal sealed class GridWindow : TopicWindow
         var behind = placed.Count - (placed.EndLocalMs - LocalClock.Floor(rows.RepeatedMs, placed.PeriodMs)) / placed.PeriodMs;
         notices.RepeatedHint = Plan.TimeSlot < 0 ? Context.KeysAdvice[1] ??= AdviseTime(items)
             : placed.Axis.Clock.IsFixed && shown is { DayOfWeek: DayOfWeek.Sunday, Hour: < 4 }
-            ? "where summer time ends, timeZone needs the zone's name"
+            ? "If daylight saving time ended at that time, set \"timeZone\" to an IANA time zone"
             : rows.Repeated > 1 && rows.Repeated * 2 >= rows.Rows.Length && Plan.KeysSlot >= 0 ? Context.KeysAdvice[1] ??= GridAdvice.Advise(Plan, items)
-            : behind >= 0 && behind < placed.Count && !placed.HasRow((int)behind) ? "nothing came for the period behind it, which one of them may be of"
+            : behind >= 0 && behind < placed.Count && !placed.HasRow((int)behind) ? "The next period has no row, so one of these rows may belong to it"
             : null;
     }
 
-    private string AdviseTime(ReadOnlySpan<ReadOnlyMemory<byte>> items) => "\"time\": \"record\" gives all rows of a record one time; "
-        + (GridAdvice.FindTime(Plan, items[0].Span, items[^1].Span) is { } member ? $"\"{member}\" takes that of each" : "each has to name its own");
+    private string AdviseTime(ReadOnlySpan<ReadOnlyMemory<byte>> items) => "With \"time\": \"record\", all rows of a record have the same timestamp. "
+        + (GridAdvice.FindTime(Plan, items[0].Span, items[^1].Span) is { } member
+            ? $"Set \"time\": \"{member}\" to use the timestamp of each row"
+            : "Each row must have its own timestamp field");
 
     /// <summary>A row's time in UTC; none counts as younger than the change that brought it.</summary>
     private long EffectiveMs(GridColumns held, long localMs) => Math.Min(held.Axis.UtcMs(localMs), appliedMs);

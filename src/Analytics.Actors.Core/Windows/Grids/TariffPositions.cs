@@ -70,8 +70,8 @@ internal readonly record struct TariffPositions(int Highest, int Count)
         // In mode merge a few positions are an ordinary update.
         if (!positions.IsWholeDay && context.Topic.Mode == Pipeline.UpdateMode.Merge) return null;
         context.Times.Warn().OtherPositions = positions.IsWholeDay
-            ? $"had {positions.Highest} tariff positions where {tariff.Count} are declared; the day is divided into {positions.Highest}"
-            : $"had tariff positions only up to {tariff.Prefix}{positions.Highest} of {tariff.Count}; the rest of the day has no price";
+            ? $"had {positions.Highest} tariff positions instead of the declared {tariff.Count}, so the day is divided into {positions.Highest} parts"
+            : $"had tariff positions only up to {tariff.Prefix}{positions.Highest} of {tariff.Count}, so the rest of the day has no price";
         return null;
     }
 

@@ -293,8 +293,8 @@ internal sealed class SpanWindow : TopicWindow
 
     private Rejection TooLate(long timeMs) => new(
         "late-entry",
-        $"an entry of {RecordTimestamp.Format(timeMs)} came when module \"{PipelineRules.ParseSpanName(Topic.Name).Module}\" had been called for its window of "
-            + $"event time; \"lateness\" waits longer, \"late\": {{ \"correct\": ... }} calls again");
+        $"The entry with event time {RecordTimestamp.Format(timeMs)} arrived after module \"{PipelineRules.ParseSpanName(Topic.Name).Module}\" "
+        + "was called for its window. Increase \"lateness\" to wait longer, or set \"late\": { \"correct\": ... } to call the module again.");
 
     private sealed class Bucket(long startMs, long endMs, TopicWindow entries)
     {

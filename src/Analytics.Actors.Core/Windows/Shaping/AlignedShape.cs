@@ -80,7 +80,7 @@ internal static class AlignedShape
         WindowPlan plan, ReadOnlyMemory<byte> item, int entry, KeyTable keys, Dictionary<int, ReadOnlyMemory<byte>>[][] values)
     {
         var found = new JsonSlice[plan.Locator.SlotCount];
-        if (!plan.Locator.TryLocate(item.Span, found)) throw new ShapeException("the entry is not well-formed");
+        if (!plan.Locator.TryLocate(item.Span, found)) throw new ShapeException("The entry is not valid JSON.");
         var keyList = found[plan.KeysSlot];
         var ids = new List<int>();
         if (keyList.Kind == JsonTokenType.StartArray)
@@ -91,7 +91,7 @@ internal static class AlignedShape
             var list = found[plan.Series[series].Slot];
             if (list.Kind != JsonTokenType.StartArray) continue;
             var elements = JsonList.Elements(list.Of(item.Span));
-            if (elements.Count != ids.Count) throw new ShapeException($"{plan.Series[series].Source} does not have one value for each key");
+            if (elements.Count != ids.Count) throw new ShapeException($"The list {plan.Series[series].Source} does not have one value per key.");
             for (var i = 0; i < ids.Count; i++)
                 if (ids[i] >= 0) row[ids[i]] = elements[i].Of(list.Of(item));
         }

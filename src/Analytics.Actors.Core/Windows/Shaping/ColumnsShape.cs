@@ -18,7 +18,7 @@ internal static class ColumnsShape
         foreach (var slice in elements)
         {
             var element = slice.Of(list.Span);
-            if (!plan.Elements.TryLocate(element, found)) throw new ShapeException("an element of the list is not an object");
+            if (!plan.Elements.TryLocate(element, found)) throw new ShapeException("An element of the list is not an object.");
             for (var field = 0; field < columns.Length; field++)
             {
                 var value = found[plan.Fields[field].Slot];
@@ -37,7 +37,7 @@ internal static class ColumnsShape
         if (plan.ColumnsSlot < 0) return item;
         var found = new JsonSlice[plan.Locator.SlotCount];
         if (!plan.Locator.TryLocate(item.Span, found) || found[plan.ColumnsSlot].Kind != System.Text.Json.JsonTokenType.StartArray)
-            throw new ShapeException($"{plan.Topic.ColumnsField} is not a list");
+            throw new ShapeException($"The field {plan.Topic.ColumnsField} is not a list.");
         return found[plan.ColumnsSlot].Of(item);
     }
 }

@@ -31,7 +31,7 @@ internal static class FieldsShape
     public static InputFragment? ShapeFlat(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         if (JsonFragment.TryParseKnown(item, plan.LastNames) is { } usual) return usual;
-        if (!JsonFragment.TryParse(item, out var fragment)) throw new ShapeException("the entry is not well-formed");
+        if (!JsonFragment.TryParse(item, out var fragment)) throw new ShapeException("The entry is not valid JSON.");
         plan.LastNames = [.. fragment.Names];
         return fragment.Names.Count == 0 ? null : fragment;
     }
@@ -203,6 +203,6 @@ internal static class FieldsShape
 
     private static void Locate(WindowPlan plan, ReadOnlyMemory<byte> item, JsonSlice[] found)
     {
-        if (!plan.Locator.TryLocate(item.Span, found)) throw new ShapeException("the entry is not well-formed");
+        if (!plan.Locator.TryLocate(item.Span, found)) throw new ShapeException("The entry is not valid JSON.");
     }
 }

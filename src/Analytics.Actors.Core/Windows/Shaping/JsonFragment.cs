@@ -40,7 +40,7 @@ internal sealed class JsonFragment : InputFragment
     public static JsonFragment Parse(ReadOnlyMemory<byte> objectJson)
     {
         if (TryParse(objectJson, out var fragment)) return fragment;
-        throw new FormatException("The bytes are not one JSON object with decodable member names.");
+        throw new FormatException("The bytes are not a single JSON object with valid field names.");
     }
 
     /// <summary>

@@ -63,11 +63,11 @@ internal static class ItemValidator
         if (shape == ShapeKind.Columns && plan.ColumnsSlot < 0)
         {
             // The item is the list itself.
-            if (kind != JsonTokenType.StartArray) return WindowPlan.WrongType("the item", kind, FieldType.List);
+            if (kind != JsonTokenType.StartArray) return WindowPlan.WrongType("The item", kind, FieldType.List);
             return CheckElements(plan, ref item, new JsonSlice(0, item.Length, kind), index, ref rejected);
         }
 
-        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"the item is {JsonText.KindName(kind)}");
+        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.");
         if (plan.TimeSlot < 0 && !plan.ChecksFields && shape is not (ShapeKind.Columns or ShapeKind.Aligned or ShapeKind.Tariff or ShapeKind.Devices))
             return null;
 
@@ -89,11 +89,11 @@ internal static class ItemValidator
     }
 
     private static Rejection? CheckDevice(WindowPlan plan, ReadOnlySpan<byte> json, JsonSlice device) =>
-        !device.IsPresent ? new Rejection("no-device", $"the item has no member {plan.Topic.DeviceField}")
+        !device.IsPresent ? new Rejection("no-device", $"The item has no device field {plan.Topic.DeviceField}.")
         : StationIds.Read(device.Of(json), device.Kind, out _) is { } problem ? new Rejection("invalid-device", $"{plan.Topic.DeviceField}: {problem}")
         : null;
 
-    public static readonly Rejection NotJson = new("not-json", "the item is not well-formed");
+    public static readonly Rejection NotJson = new("not-json", "The item is not valid JSON.");
 
     /// <summary>Reads an item's own time: what says that there is none is none, anything else must be a time.</summary>
     public static Rejection? ReadTime(ReadOnlySpan<byte> json, JsonSlice slice, out ParsedTime? time)
@@ -107,7 +107,7 @@ internal static class ItemValidator
     }
 
     public static Rejection BadTime(ReadOnlySpan<byte> written) =>
-        new("bad-time", $"{JsonText.Display(written)} is no time, or could be several; certain are {EventTime.Form}");
+        new("bad-time", $"{JsonText.Display(written)} is not a valid timestamp or is ambiguous. Use {EventTime.Form}.");
 
     public static JsonTokenType Kind(ReadOnlySpan<byte> json)
     {
@@ -129,7 +129,7 @@ internal static class ItemValidator
                 keyCount++;
                 if (table.IdOf(key.Of(keys.Of(json)), key.Kind) < 0)
                     return new Rejection("wrong-type",
-                        $"{aligned.Keys} holds {JsonText.KindName(key.Kind)} where texts or integers of at most 256 bytes are due");
+                        $"The list {aligned.Keys} contains {JsonText.KindName(key.Kind)}, but keys must be strings or integers of at most 256 bytes.");
             }
         }
 
@@ -146,7 +146,7 @@ internal static class ItemValidator
     }
 
     public static Rejection WrongLength(string member, int found, int due) =>
-        new("wrong-type", $"{member} has {found} values where {due} are due, one for each key");
+        new("wrong-type", $"The list {member} has length {found}, but length {due} is expected (one value per key).");
 
     /// <summary>Elements that cannot be used are rejected singly, and the item goes on without them.</summary>
     private static Rejection? CheckElements(
@@ -192,7 +192,7 @@ internal static class ItemValidator
             // One dead letter says it all.
             var reason = rejected![^1].Reason;
             rejected.RemoveRange(rejectedBefore, rejected.Count - rejectedBefore);
-            return reason with { Detail = "no element of the list can be used; the last: " + reason.Detail };
+            return reason with { Detail = "No element of the list is valid. Last error: " + reason.Detail };
         }
 
         var json = new JsonBuilder(item.Length).StartList();
@@ -215,7 +215,7 @@ internal static class ItemValidator
 
     private static Rejection? CheckElement(WindowPlan plan, ReadOnlySpan<byte> element, JsonTokenType kind, Span<JsonSlice> found, bool? isDayFirst)
     {
-        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"the element is {JsonText.KindName(kind)}");
+        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The element is {JsonText.KindName(kind)}, but an object is expected.");
         if (!plan.Elements.TryLocate(element, found, out var repeat)) return NotJson;
         if (repeat is not null && RepeatedFields.FindConflict(element.ToArray(), plan.ReadsElementField) is { } conflict) return conflict;
         return plan.ChecksFields ? plan.CheckFields(element, found, isDayFirst) : null;

@@ -98,44 +98,45 @@ internal record struct WindowWarnings
     public byte IdAsFraction;
 
     /// <summary>Why a valid station event changed nothing.</summary>
-    public readonly string SkipReason => TooOld > 0 ? "older than the topic's ttl" : Outdated > 0 ? "older than what is there"
-        : EmptyRows > 0 ? $"it has no {AbsentField} and no value" : "the part changed nothing";
+    public readonly string SkipReason => TooOld > 0 ? "the record is older than the topic's ttl" : Outdated > 0 ? "the record is older than the stored data"
+        : EmptyRows > 0 ? $"the record has no {AbsentField} and no values" : "the record did not change the window";
 
     /// <summary>Returns each warning that occurred: its machine-readable kind, its description for <see cref="Format"/>, and its count.</summary>
     public readonly IEnumerable<(string Kind, string What, int Count)> Describe(string station)
     {
-        if (TooOld > 0) yield return (TooOldKind, $"older than {DurationText.Of(TtlMs)} were not kept", TooOld);
-        if (Outdated > 0) yield return ("outdated", "older than what is there were passed over", Outdated);
-        if (Ahead > 0) yield return ("time-ahead", "of a time too far ahead of the clock were taken as of now", Ahead);
+        if (TooOld > 0) yield return (TooOldKind, $"older than the ttl of {DurationText.Of(TtlMs)} were skipped", TooOld);
+        if (Outdated > 0) yield return ("outdated", "older than the stored data were skipped", Outdated);
+        if (Ahead > 0) yield return ("time-ahead", "with a timestamp too far in the future were assigned the current time", Ahead);
         if (Repeated > 0)
-            yield return ("repeated-time", $"of the same time as another one were dropped for it ({station} {FormatTime(RepeatedMs)})"
-                + (RepeatedHint is null ? "" : $": {RepeatedHint}"), Repeated);
+            yield return ("repeated-time", $"were dropped in favor of another record with the same timestamp ({station} {FormatTime(RepeatedMs)})"
+                + (RepeatedHint is null ? "" : $". {RepeatedHint}"), Repeated);
         if (SameKey > 0)
-            yield return ("same-key", $"with the same key twice were taken with its last value ({station}): {SameKeyHint}", SameKey);
-        if (EmptyRows > 0) yield return ("no-keys", $"without {AbsentField} and a value were passed over", EmptyRows);
-        if (OutOfRange > 0) yield return ("beyond", $"with numbers below \"min\" or above \"max\" were taken without them ({station})", OutOfRange);
+            yield return ("same-key", $"contained the same key twice, and the last value was used ({station}). {SameKeyHint}", SameKey);
+        if (EmptyRows > 0) yield return ("no-keys", $"with no {AbsentField} and no values were skipped", EmptyRows);
+        if (OutOfRange > 0) yield return ("beyond", $"with numbers below \"min\" or above \"max\" were applied without those numbers ({station})", OutOfRange);
         if (OtherUnit > 0)
-            yield return ("other-unit", $"whose power looks like W in place of kW, or like an error code, were taken with it ({station}: {UnitHint}): "
-                + "mend it at the station, or, where all stations send it so, by \"scale\", \"none\" or \"max\" of the series", OtherUnit);
+            yield return ("other-unit", $"with a power value that looks like W instead of kW, or like an error code, were applied ({station}: {UnitHint}). "
+                + "Fix the value at the station. If all stations send such values, set \"scale\", \"none\" or \"max\" on the series", OtherUnit);
         if (Finer > 0)
-            yield return ("finer", $"came every {DurationText.Of(StepMs)}, of which one each {DurationText.Of(PeriodMs)} counts ({station}): "
-                + $"\"period\": \"{DurationText.Of(StepMs)}\" keeps all", Finer);
+            yield return ("finer", $"arrived at intervals of {DurationText.Of(StepMs)}, but the grid keeps one row per {DurationText.Of(PeriodMs)} "
+                + $"({station}). Set \"period\": \"{DurationText.Of(StepMs)}\" to keep all rows", Finer);
         if (Partial > 0)
             yield return ("partial",
-                $"with fewer members than the one before were taken whole, without {LostFields} ({station}): \"mode\": \"merge\" keeps them",
+                $"with fewer fields than the previous record were applied without {LostFields} ({station}). Set \"mode\": \"merge\" to keep those fields",
                 Partial);
-        if (MissingSeries is not null) yield return (MissingSeriesKind, $"had no {MissingSeries} ({station}; told once)", 1);
-        if (NullKey > 0) yield return ("null-key", $"had null in the list of guns; that gun was dropped and the others kept ({station})", NullKey);
+        if (MissingSeries is not null) yield return (MissingSeriesKind, $"had no {MissingSeries} ({station}; reported once)", 1);
+        if (NullKey > 0) yield return ("null-key", $"had null in the list of guns ({station}). Only that gun was dropped", NullKey);
         if (OtherPositions is not null) yield return ("tariff-positions", $"{OtherPositions} ({station})", 1);
         if (Erased is not null)
             yield return (ErasedKind, $"erased {Erased} from earlier records ({station}; reported once). Set \"mode\": \"merge\" to keep such data", 1);
         if (Timestamp > 0)
-            yield return ("timestamp", "whose Kafka timestamp is not their time in milliseconds were taken by the unit that fits, or as of now", Timestamp);
+            yield return ("timestamp",
+                "had a Kafka timestamp that is not a valid time in milliseconds. The unit was inferred, or the current time was used", Timestamp);
         if (UnknownZone > 0)
-            yield return ("unknown-time-zone", "with a time zone that the IANA database lacks were taken by that of their topic", UnknownZone);
-        if (IdOfKey > 0) yield return ("id-of-key", "without a station were taken for that of their key (the first of each station counts)", IdOfKey);
+            yield return ("unknown-time-zone", "had a time zone that is not in the IANA database. The topic's time zone was used", UnknownZone);
+        if (IdOfKey > 0) yield return ("id-of-key", "had no station id, so the record key was used (counted once per station)", IdOfKey);
         if (IdAsFraction > 0)
-            yield return ("id-as-fraction", "were the first of a station such as 1001.0, as text: it is another one than 1001", IdAsFraction);
+            yield return ("id-as-fraction", "introduced a station with a string id such as \"1001.0\", which is a different station from 1001", IdAsFraction);
     }
 
     /// <summary>True if entries with this kind of warning are skipped entirely.</summary>
@@ -154,6 +155,6 @@ internal record struct WindowWarnings
 
     /// <summary>Formats a warning as a sentence for users.</summary>
     public static string Format(long count, string what) => count == 1
-        ? $"1 record {what}".Replace(" were ", " was ", StringComparison.Ordinal)
-        : string.Create(CultureInfo.InvariantCulture, $"{count:#,0} records {what}");
+        ? $"1 record {what}.".Replace(" were ", " was ", StringComparison.Ordinal)
+        : string.Create(CultureInfo.InvariantCulture, $"{count:#,0} records {what}.");
 }
