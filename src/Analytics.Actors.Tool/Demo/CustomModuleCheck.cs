@@ -21,15 +21,17 @@ internal static class CustomModuleCheck
             var share = check.Passed ? null : report.Modules.FirstOrDefault(share => check.Name == CheckOf(share));
             if (share is null || (BuiltIn.Contains(share.Module) && pipeline.Modules[share.Module].Code is null)) return check;
             var answers = calls.Where(call => call.Key.Module == share.Module).OrderBy(call => call.Key.Outcome, StringComparer.Ordinal).ToList();
-            var gave = answers.Count == 0 ? "nothing: there were none" : string.Join(", ", answers.Select(answer => $"{answer.Value} x {answer.Key.Outcome}"));
-            var help = answers.Exists(answer => answer.Key.Outcome == "error") ? $"; {ProgramName.Typed} modules try {share.Module} shows why" : "";
+            var gave = answers.Count == 0 ? "none (no calls)" : string.Join(", ", answers.Select(answer => $"{answer.Value} x {answer.Key.Outcome}"));
+            var help = answers.Exists(answer => answer.Key.Outcome == "error")
+                ? $"; run \"{ProgramName.Typed} modules try {share.Module}\" to see the error"
+                : "";
             return check with
             {
                 Passed = answers.Sum(answer => answer.Value) >= share.ReadyStations,
-                Detail = $"{share.ReadyStations} stations ready; its calls gave {gave}{help}",
+                Detail = $"{share.ReadyStations} stations ready; outcomes: {gave}{help}",
             };
         })],
     };
 
-    public static string CheckOf(ModuleReport share) => $"{share.Module} was called for the stations that were ready";
+    public static string CheckOf(ModuleReport share) => $"{share.Module} was called for the ready stations";
 }

@@ -26,7 +26,7 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
         {
             if (node.Failure.IsFaulted) await node.Failure.ConfigureAwait(false);
             if (waited.Elapsed > DemoRunner.StartLimit)
-                throw new TimeoutException($"The node was not ready within {DemoRunner.StartLimit.TotalSeconds:0} s; its log says why.");
+                throw new TimeoutException($"The node did not become ready within {DemoRunner.StartLimit.TotalSeconds:0} s. Check its log for the cause.");
             await Task.Delay(50, cancellation).ConfigureAwait(false);
         }
     }
@@ -41,11 +41,12 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
             var seconds = core.Running.Sum(shard => shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000));
             return owed + batches + outputs + seconds == 0
                 ? ""
-                : string.Create(CultureInfo.InvariantCulture, $"{owed} calls owed, {batches} batches open, {outputs} outputs to send, {seconds} orders open");
+                : string.Create(CultureInfo.InvariantCulture,
+                    $"{owed} pending calls, {batches} open batches, {outputs} unsent outputs, {seconds} stations with buffered charging orders");
         }).ConfigureAwait(false);
         if (shards.Length > 0) return shards;
         var lag = (await LagsAsync().ConfigureAwait(false)).Values.Sum();
-        return lag == 0 ? "" : $"{lag} records unread";
+        return lag == 0 ? "" : $"lag of {lag} records";
     }
 
     public Task<long> AppliedEventsAsync(IReadOnlySet<string> sources) => node.Running!.Shards.Ask(core =>

@@ -45,7 +45,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         {
             if (failure.Task.IsFaulted) await failure.Task.ConfigureAwait(false);
             if (waited.Elapsed > DemoRunner.StartLimit)
-                throw new TimeoutException($"The nodes did not run all shards within {DemoRunner.StartLimit.TotalSeconds:0} s; their logs say why.");
+                throw new TimeoutException(
+                    $"The nodes did not start all shards within {DemoRunner.StartLimit.TotalSeconds:0} s. Check their logs for the cause.");
             await Task.Delay(200, cancellation).ConfigureAwait(false);
         }
 
@@ -56,12 +57,12 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     {
         var own = await ReadAllAsync("shards").ConfigureAwait(false);
         var running = own.Count(shard => (string?)shard["phase"] == "running");
-        if (running < shards) return $"{running} of {shards} shards run";
+        if (running < shards) return $"only {running} of {shards} shards are running";
         var (calls, batches, outputs) = (Total(own, "running_calls"), Total(own, "batches"), Total(own, "outbox"));
         if (calls + batches + outputs > 0)
-            return string.Create(CultureInfo.InvariantCulture, $"{calls} calls run, {batches} batches open, {outputs} outputs to send");
+            return string.Create(CultureInfo.InvariantCulture, $"{calls} running calls, {batches} open batches, {outputs} unsent outputs");
         var lag = Total(own, "lag") + Total(await ReadAllAsync("sources").ConfigureAwait(false), "lag");
-        return lag == 0 ? "" : $"{lag} records unread";
+        return lag == 0 ? "" : $"lag of {lag} records";
     }
 
     // By the shards' own count, which goes with them to another node; one on its way there has what it had.
@@ -87,8 +88,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         foreach (var process in processes.Except(ended))
         {
             if (!await process.EndedWithinAsync(stopLimit).ConfigureAwait(false))
-                unfinished.Add($"{process.Name} did not end within {stopLimit.TotalSeconds:0} s");
-            else if (process.ExitCode != 0) unfinished.Add($"{process.Name} ended with {process.ExitCode}: {process.LastError}");
+                unfinished.Add($"{process.Name} did not exit within {stopLimit.TotalSeconds:0} s");
+            else if (process.ExitCode != 0) unfinished.Add($"{process.Name} exited with code {process.ExitCode}: {process.LastError}");
             unfinished.AddRange(process.Unfinished.Select(line => $"{process.Name}: {line}"));
         }
 
@@ -214,7 +215,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         public NodeProcess(string name, ProcessStartInfo start)
         {
             Name = name;
-            process = Process.Start(start) ?? throw new InvalidOperationException($"{start.FileName} could not be started.");
+            process = Process.Start(start) ?? throw new InvalidOperationException($"Cannot start {start.FileName}.");
             process.OutputDataReceived += (_, line) => OnOutput(line.Data, isError: false);
             process.ErrorDataReceived += (_, line) => OnOutput(line.Data, isError: true);
             process.BeginOutputReadLine();
@@ -235,7 +236,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         public int ExitCode => process.ExitCode;
 
         /// <summary>Describes how the process exited.</summary>
-        public string ExitMessage => $"{Name} ended by itself with {ExitCode}{(LastError.Length > 0 ? ": " : "")}{LastError}";
+        public string ExitMessage => $"{Name} exited unexpectedly with code {ExitCode}{(LastError.Length > 0 ? ": " : "")}{LastError}";
 
         public string LastError
         {

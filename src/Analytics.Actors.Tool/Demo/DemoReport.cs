@@ -108,21 +108,21 @@ internal sealed record DemoReport
         var text = new StringBuilder();
         void Line(FormattableString line) => text.AppendLine(line.ToString(CultureInfo.InvariantCulture));
         var (lost, doubled, steady) = (RecordsLost, RecordsDuplicated, LatencySteadyMs);
-        Line($"records    {RecordsIn:N0} in, {RecordsApplied:N0} applied, {RecordsRejected:N0} rejected, {lost:N0} lost, {doubled:N0} duplicated");
-        Line($"           {RecordsPerSecond:N0} a second for {Seconds:N1} s, from {Stations:N0} stations");
-        Line($"modules    {Calls:N0} calls, {Results:N0} results");
-        foreach (var module in Modules) Line($"           {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
-        Line($"batches    {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads read back");
-        Line($"dead       {DeadLetters:N0} letters read back, {DeadLetterDifferences.Expected:N0} expected");
-        Line($"latency    p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");
+        Line($"records       {RecordsIn:N0} in, {RecordsApplied:N0} applied, {RecordsRejected:N0} rejected, {lost:N0} lost, {doubled:N0} duplicated");
+        Line($"              {RecordsPerSecond:N0} records/s for {Seconds:N1} s from {Stations:N0} stations");
+        Line($"modules       {Calls:N0} calls, {Results:N0} results");
+        foreach (var module in Modules) Line($"              {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
+        Line($"batches       {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
+        Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
+        Line($"latency       p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");
         if (isBrief) return text.Append(Checked()).ToString();
         if (Seconds > SteadyFromSecond)
-            Line($"           from the {SteadyFromSecond}th second on: p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
+            Line($"              after the first {SteadyFromSecond} s: p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
         Kind("events", LatencyDetailsMs.Events);
-        Kind("orders, from their second's closing", LatencyDetailsMs.Orders);
-        Kind("modules behind others", LatencyDetailsMs.Chained);
-        Kind("ended by deadline", LatencyDetailsMs.Deadline);
-        Kind("called incomplete", LatencyDetailsMs.Incomplete);
+        Kind("charging orders, from window close", LatencyDetailsMs.Orders);
+        Kind("dependent modules", LatencyDetailsMs.Chained);
+        Kind("timed-out batches", LatencyDetailsMs.Deadline);
+        Kind("calls with incomplete input", LatencyDetailsMs.Incomplete);
         return text.Append(Checked()).ToString();
 
         string Checked()
@@ -132,12 +132,12 @@ internal sealed record DemoReport
             var left = Checks.Count - shown.Count;
             return string.Join(Environment.NewLine,
                 ["", .. shown.Select(check => $"{(check.Passed ? "ok    " : "FAILED")} {check.Name}{(check.Detail.Length > 0 ? ": " : "")}{check.Detail}"),
-                .. left > 0 ? [$"ok     {left} more checks; --report FILE, or a pipe, has them and more figures"] : Array.Empty<string>(), "", Verdict, ""]);
+                .. left > 0 ? [$"ok     {left} more checks (for the full report, use --report FILE or a pipe)"] : Array.Empty<string>(), "", Verdict, ""]);
         }
 
         void Kind(string name, LatencyHistogram latency)
         {
-            if (latency.Count > 0) Line($"           {name}: {latency.Count:N0}, p50 {latency.P50} ms, p99 {latency.P99} ms, max {latency.Max} ms");
+            if (latency.Count > 0) Line($"              {name}: {latency.Count:N0}, p50 {latency.P50} ms, p99 {latency.P99} ms, max {latency.Max} ms");
         }
     }
 }

@@ -85,22 +85,22 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         var drained = isFlushed
             && await DrainAsync(cluster, ledger, sources, pipeline.Modules.Values.Any(module => module is { Enabled: true, IntervalMs: not null }))
             .ConfigureAwait(false);
-        further.Add(new LedgerCheck("everything came to rest", drained,
+        further.Add(new LedgerCheck("all pending work finished", drained,
             drained
                 ? ""
-                : $"for {DrainLimit.TotalSeconds:0} s nothing more was "
-                    + $"applied: {(isFlushed ? await cluster.PendingWorkAsync().ConfigureAwait(false) : "records were not acknowledged")}"));
+                : $"no progress for {DrainLimit.TotalSeconds:0} s: "
+                    + (isFlushed ? await cluster.PendingWorkAsync().ConfigureAwait(false) : "the broker did not acknowledge all records")));
 
         var marks = await cluster.ChecksumsAsync().ConfigureAwait(false);
         var counters = await cluster.ReadAsync().ConfigureAwait(false);
         var report = CustomModuleCheck.Apply(ledger.Report(marks), pipeline, counters.Calls);
         var unfinished = await cluster.StopAsync().ConfigureAwait(false);
-        further.Add(new LedgerCheck(options.Nodes == 1 ? "the node stopped in order" : "the nodes stopped in order", unfinished.Count == 0,
+        further.Add(new LedgerCheck(options.Nodes == 1 ? "the node shut down gracefully" : "the nodes shut down gracefully", unfinished.Count == 0,
             string.Join("; ", unfinished.Union(cluster.Ended))));
-        further.Add(new LedgerCheck("everything could be read back", readBack.Failures.Count == 0, string.Join("; ", readBack.Failures)));
-        further.Add(new LedgerCheck("no record was missing on the way to a shard", counters.Missing == 0 || options.Drop > 0, $"{counters.Missing} missing"));
-        further.Add(new LedgerCheck("late results are those of batches that ended by their deadline", ledger.LateOutcomes == 0 || counters.BatchesTimedOut > 0,
-            $"{ledger.LateOutcomes} late, {counters.BatchesTimedOut} batches by deadline"));
+        further.Add(new LedgerCheck("all uploads and dead letters were readable", readBack.Failures.Count == 0, string.Join("; ", readBack.Failures)));
+        further.Add(new LedgerCheck("no record was lost before reaching its shard", counters.Missing == 0 || options.Drop > 0, $"{counters.Missing} missing"));
+        further.Add(new LedgerCheck("late results occurred only with timed-out batches", ledger.LateOutcomes == 0 || counters.BatchesTimedOut > 0,
+            $"{ledger.LateOutcomes} late, {counters.BatchesTimedOut} timed out"));
         table.Complete();
         await showing.CancelAsync().ConfigureAwait(false);
         await Task.WhenAny(Task.WhenAll(shown, viewing), Task.Delay(TimeSpan.FromSeconds(2), CancellationToken.None)).ConfigureAwait(false);

@@ -16,8 +16,8 @@ internal static class LedgerSelfCheck
         var expected = default(EventChecksum).With(places[0]).With(places[1]);
         return
         [
-            new("one applied part is missing", Compare(expected.Without(places[0])) is [{ Lost: 1, Duplicated: 0 }]),
-            new("one part was applied twice", Compare(expected.With(places[0])) is [{ Lost: 0, Duplicated: 1 }]),
+            new("a station event was lost", Compare(expected.Without(places[0])) is [{ Lost: 1, Duplicated: 0 }]),
+            new("a station event was applied twice", Compare(expected.With(places[0])) is [{ Lost: 0, Duplicated: 1 }]),
         ];
 
         IReadOnlyList<ChecksumMismatch> Compare(EventChecksum applied) => ChecksumComparison.Compare(
@@ -29,8 +29,8 @@ internal static class LedgerSelfCheck
     public static LedgerCheck Judge(IReadOnlyList<PlantedFault> planted)
     {
         var missed = planted.Where(fault => !fault.Detected).Select(fault => fault.Fault).ToList();
-        return new("the ledger notices planted faults", planted.Count > 0 && missed.Count == 0,
-            missed.Count == 0 ? $"{planted.Count} planted" : $"not noticed: {string.Join("; ", missed)}");
+        return new("the checker detects injected faults", planted.Count > 0 && missed.Count == 0,
+            missed.Count == 0 ? $"{planted.Count} injected" : $"not detected: {string.Join("; ", missed)}");
     }
 }
 

@@ -67,7 +67,7 @@ internal sealed class LiveTable
         parts.Add(new Text(""));
         parts.Add(Columns(["topic", "records", "records/s", "lag"],
             shown.Select(topic => (string[])[Markup.Escape(topic.Topic), Count(topic.Records), Rate(topic.RecordsPerSecond), Count(topic.Lag)])));
-        if (shown.Count < busiest.Count) parts.Add(new Text($"and {busiest.Count - shown.Count} topics more"));
+        if (shown.Count < busiest.Count) parts.Add(new Text($"and {busiest.Count - shown.Count} more topics"));
         return new Rows(parts);
     }
 

@@ -34,25 +34,25 @@ internal static class ImportRemarks
 
     private static string Taken(string path, Remark remark, ImportedKey? key, string file)
     {
-        var change = key?.Variable is { } variable ? $"set {variable} to override" : $"change it in {file} where it is another one";
+        var change = key?.Variable is { } variable ? $"Set {variable} to override it." : $"If your value differs, change it in {file}.";
         return remark.Kind switch
         {
-            RemarkKind.Environment => $"{remark.Subject} comes from the environment: {Shown(path, remark)} was taken, its default; {change}",
-            RemarkKind.Condition => $"{path} may be changed {remark.Subject}: what it is without that was taken; {change}",
-            _ => $"{path} {remark.Subject}: that part was not taken; add it to {file}",
+            RemarkKind.Environment => $"{remark.Subject} is read from the environment. Its default, {Shown(path, remark)}, was imported. {change}",
+            RemarkKind.Condition => $"{path} may be changed {remark.Subject}. The value without that change was imported. {change}",
+            _ => $"{path} {remark.Subject}. That part was not imported. Add it to {file}.",
         };
     }
 
     private static string NotKnown(string path, Remark remark, ImportedKey key, string file)
     {
-        var change = key.Variable is { } variable ? $"set {variable} where the node runs, or write it into {file}" : $"write it into {file}";
+        var change = key.Variable is { } variable ? $"Set {variable} in the node's environment, or add the value to {file}." : $"Add the value to {file}.";
         return remark.Kind switch
         {
             // One variable may stand in several keys, and what to do is the same.
             RemarkKind.Environment =>
-                $"{(key.Variable is null ? $"{path}: " : "")}{remark.Subject} comes from the environment, and has no default here: {change}",
-            RemarkKind.Condition => $"{path} is set only {remark.Subject}: {change}",
-            _ => $"{path} {remark.Subject}: {change}",
+                $"{(key.Variable is null ? $"{path}: " : "")}{remark.Subject} is read from the environment and has no default. {change}",
+            RemarkKind.Condition => $"{path} is set only {remark.Subject}. {change}",
+            _ => $"{path} {remark.Subject}. {change}",
         };
     }
 

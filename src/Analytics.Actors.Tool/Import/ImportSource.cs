@@ -40,8 +40,8 @@ internal sealed class ImportSource
     /// <param name="isItem">Whether it stands in a list, whose path is its own: of half a list nothing could be made.</param>
     private JsonNode? Node(SourceValue value, string path, bool isItem, int depth)
     {
-        if (++values > ValuesMax || depth > DepthMax) value = UnknownValue.Because(1, "is nested too deep, or holds too much");
-        if (!within.Add(value)) return Node(UnknownValue.Because(1, "holds itself"), path, isItem, depth);
+        if (++values > ValuesMax || depth > DepthMax) value = UnknownValue.Because(1, "is nested too deeply or contains too many values");
+        if (!within.Add(value)) return Node(UnknownValue.Because(1, "contains a circular reference"), path, isItem, depth);
         try
         {
             return Inner(value, path, isItem, depth);

@@ -50,11 +50,12 @@ internal static class PythonFile
             Task.WaitAll(output, errors, input);
             // What Python says of its own end may quote the file.
             return process.ExitCode == 0 ? output.Result : throw new FormatException(
-                $"{python} could not read it within {TimeLimit.TotalSeconds} s: it asks for more than settings do, or that is no Python 3.8 or later");
+                $"{python} failed to evaluate the file (time limit: {TimeLimit.TotalSeconds} s). "
+                    + "Either the file needs too much time or memory, or the interpreter is not Python 3.8 or later");
         }
         catch (Win32Exception wrong)
         {
-            throw new FormatException($"{python} cannot be started: {wrong.Message}");
+            throw new FormatException($"cannot start {python}: {wrong.Message}");
         }
     }
 
@@ -107,8 +108,8 @@ internal static class PythonFile
             var all = section.Select(member => member.Value).Distinct().ToList();
             settings.Add(new(section.Key, all.Count == 1 ? all[0] : UnknownValue.Because(
                 report["line"]!.GetValue<int>(),
-                $"stands in several classes ({string.Join(", ", section.Select(member => member.Class))}): "
-                + "leave one of them in the file, and import it again")));
+                $"is defined in several classes ({string.Join(", ", section.Select(member => member.Class))}). "
+                + "Keep only one of them in the file and import it again")));
         }
 
         return settings;

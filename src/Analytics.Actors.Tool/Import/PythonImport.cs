@@ -70,12 +70,12 @@ internal sealed class PythonImport
             case "module_output": Each(name, value, ModuleOutput); break;
             case "module_output_topic_prefix": Prefix(name, value); break;
             case "data_expire_seconds": Expire(name, value); break;
-            case "multi_consumer_mode": NotNeeded(name, "every topic is read"); break;
+            case "multi_consumer_mode": NotNeeded(name, "a node always consumes all topics"); break;
             case "module_name": NotNeeded(name, "a node runs every enabled module of the pipeline"); break;
             case "logging" or "log" or "logging_config": Each(name, value, Logging); break;
             default:
-                if (source.ReferencedNames.Contains(name)) NotNeeded(name, "its value stands in the keys that name it");
-                else Refuse(name, "no key of the Python library that is known here");
+                if (source.ReferencedNames.Contains(name)) NotNeeded(name, "its value is substituted into the keys that refer to it");
+                else Refuse(name, "not a known key of the Python library");
                 break;
         }
     }
@@ -101,48 +101,49 @@ internal sealed class PythonImport
         {
             case "sasl_plain_password" or "ssl_password" or "sasl_password":
                 Refuse(path,
-                    $"a secret: set it in the environment, ANALYTICS__Kafka__Common__{(key == "ssl_password" ? "ssl_key_password" : "sasl_password")}"); break;
-            case not ("enable_auto_commit" or "acks") when value is null && !isUnknown: NotNeeded(path, "it is None: the default counts"); break;
+                    "secrets are not imported. Set the environment variable "
+                        + $"ANALYTICS__Kafka__Common__{(key == "ssl_password" ? "ssl_key_password" : "sasl_password")}"); break;
+            case not ("enable_auto_commit" or "acks") when value is null && !isUnknown: NotNeeded(path, "the value is None, so the default applies"); break;
             case "bootstrap_servers":
                 var servers = value is JsonArray list ? string.Join(',', list.Select(Text)) : text;
                 if (!isUnknown && kafka["bootstrapServers"] is { } known && known.GetValue<string>() != servers)
-                    Refuse(path, $"all clients have the same brokers here, and kafka.bootstrapServers is {known} already");
+                    Refuse(path, $"all Kafka clients of a node use the same brokers, and kafka.bootstrapServers is already set to {known}");
                 else Take(path, "node: kafka.bootstrapServers", () => kafka["bootstrapServers"] = servers, "KAFKA_BOOTSTRAP_SERVERS");
                 break;
             case "group_id" when isUnknown: NotKnown(path,
-                "pipeline: \"start\": \"group:ID\" of every source topic, or reading does not go on where the old group stopped"); break;
+                "pipeline: \"start\": \"group:ID\" on every source topic, which is required to resume from the old group's committed offsets"); break;
             case "group_id":
                 group = text;
-                Take(path, $"pipeline: \"start\": \"group:{text}\" of every source topic, so that reading goes on where the old group stopped; the new "
+                Take(path, $"pipeline: \"start\": \"group:{text}\" on every source topic, to resume from the old group's committed offsets; the new "
                     + $"group is \"{NewGroup}\"", () => { });
                 break;
-            case "auto_offset_reset" when isUnknown: NotKnown(path, "pipeline: \"start\" of every source topic"); break;
+            case "auto_offset_reset" when isUnknown: NotKnown(path, "pipeline: \"start\" on every source topic"); break;
             case "auto_offset_reset":
                 reset = text;
                 if (text is "latest" or "earliest")
-                    Take(path, "pipeline: \"start\" of every source topic where no group_id is given; else the group's offsets count", () => { });
-                else Refuse(path, $"\"{text}\" is no place to start from");
+                    Take(path, "pipeline: \"start\" on every source topic, unless group_id is set; in that case the group's offsets apply", () => { });
+                else Refuse(path, $"must be \"earliest\" or \"latest\", not \"{text}\"");
                 break;
-            case "enable_auto_commit" when text == "true": Refuse(path, "positions are committed after the work that they stand for, never by a timer"); break;
-            case "enable_auto_commit" or "auto_commit_interval_ms": NotNeeded(path, "positions are committed after the work that they stand for"); break;
-            case "acks" when text is "all" or "-1": NotNeeded(path, "it is always all"); break;
-            case "acks": Refuse(path, "it is always all: a record that fewer replicas hold can vanish"); break;
+            case "enable_auto_commit" when text == "true": Refuse(path, "auto-commit is not supported; offsets are committed only after processing"); break;
+            case "enable_auto_commit" or "auto_commit_interval_ms": NotNeeded(path, "offsets are always committed after processing"); break;
+            case "acks" when text is "all" or "-1": NotNeeded(path, "the producer always uses acks=all"); break;
+            case "acks": Refuse(path, "the producer always uses acks=all, because a record that fewer replicas acknowledge can be lost"); break;
             case "retries" or "max_in_flight_requests_per_connection" or "enable_idempotence" or "delivery_timeout_ms":
-                NotNeeded(path, "every message is sent again until it is acknowledged, in its order"); break;
+                NotNeeded(path, "the producer retries every record until it is acknowledged, and preserves the order"); break;
             case "max_partition_fetch_bytes": NotNeeded(path,
-                "little is fetched of a partition at once, so that no topic waits behind another one's backlog"); break;
-            case "max_poll_records" or "fetch_max_bytes": NotNeeded(path, "memory is bounded by limits and maxRecordBytes"); break;
-            case "multi_consumer_mode": NotNeeded(path, "every topic is read"); break;
-            case "consumer_timeout_ms" or "api_version" or "api_version_auto_timeout_ms": NotNeeded(path, "the client finds out by itself"); break;
+                "a node limits the fetch size per partition, so that the backlog of one topic does not delay the others"); break;
+            case "max_poll_records" or "fetch_max_bytes": NotNeeded(path, "the settings \"limits\" and \"maxRecordBytes\" bound memory use"); break;
+            case "multi_consumer_mode": NotNeeded(path, "a node always consumes all topics"); break;
+            case "consumer_timeout_ms" or "api_version" or "api_version_auto_timeout_ms": NotNeeded(path, "the Kafka client handles this automatically"); break;
             case "key_deserializer" or "value_deserializer" or "key_serializer" or "value_serializer": NotNeeded(path, "records are JSON"); break;
-            case "partition_assignment_strategy": NotNeeded(path, "the cluster places shards, and no consumer joins a group"); break;
+            case "partition_assignment_strategy": NotNeeded(path, "the cluster assigns shards to nodes, and consumers do not join a consumer group"); break;
             case "client_id": Take(path, "node: kafka.common \"client.id\"", () => options["common"]["client.id"] = text,
                 OptionVariable("common", "client.id")); break;
             default:
                 if (section == "listener")
-                    NotNeeded(path, "a setting of a Spring listener: records are read in batches, and positions stored with what they came to");
+                    NotNeeded(path, "Spring listener settings do not apply; a node consumes records in batches and stores offsets together with the state");
                 else if (KafkaNames.Of(key, section) is not var (name, where))
-                    Refuse(path, "no option of kafka-python that is known here; options of librdkafka go under kafka.common, kafka.consumer, kafka.producer");
+                    Refuse(path, "not a known kafka-python option. Put librdkafka options under kafka.common, kafka.consumer or kafka.producer");
                 else if (!isUnknown && KafkaOptionRules.Check(name, text) is { } rule) Refuse(path, $"{name} {rule}");
                 else Take(path, $"node: kafka.{where} \"{name}\"", () => options[where][name] = text, OptionVariable(where, name));
                 break;
@@ -161,8 +162,8 @@ internal sealed class PythonImport
             case "commit_interval_seconds": Take(path, "node: commitIntervalSeconds", () => node["commitIntervalSeconds"] = value?.DeepClone(),
                 "ANALYTICS__CommitIntervalSeconds"); break;
             case "commit_batch_size" or "max_commit_retries"
-            or "commit_retry_delay": NotNeeded(path, "positions are stored with the work that they stand for; the group only hears of them"); break;
-            default: Refuse(path, "no key of the Python library that is known here"); break;
+            or "commit_retry_delay": NotNeeded(path, "offsets are stored with the checkpoints; commits to the group are only informational"); break;
+            default: Refuse(path, "not a known key of the Python library"); break;
         }
     }
 
@@ -173,7 +174,7 @@ internal sealed class PythonImport
         if (isNew)
         {
             Topics[name] = topic;
-            Take(path, $"pipeline: a new topic; what its records look like (envelope, mode, shape) is the default's: look it through", () => { });
+            Take(path, "pipeline: a new topic with the default envelope, mode and shape. Check that they match its records", () => { });
         }
 
         var shape = topic["shape"] is JsonObject shaped ? shaped["kind"]?.GetValue<string>() : topic["shape"]?.GetValue<string>() ?? "fields";
@@ -181,14 +182,14 @@ internal sealed class PythonImport
         {
             switch (key)
             {
-                case "fields" when shape != "fields": NotNeeded(inner, $"the shape \"{shape}\" of this topic says which members the input has"); break;
+                case "fields" when shape != "fields": NotNeeded(inner, $"the topic's shape \"{shape}\" defines the fields of the module input"); break;
                 case "fields" when content is JsonArray
                 || source.IsUnknown(inner): Take(inner, $"pipeline: topics.{name}.fields",
                     () => topic["fields"] = Fields(topic["fields"] as JsonArray, (JsonArray)content!)); break;
                 case "window_size" when topic["mode"]?.GetValue<string>() == "device": NotNeeded(inner, "the latest item of each device is kept"); break;
                 case "window_size": Take(inner, $"pipeline: topics.{name}.window", () => topic["window"] = content?.DeepClone()); break;
-                case "frequency": NotNeeded(inner, "a remark: records count when they come"); break;
-                case "modules" when source.IsUnknown(inner): NotKnown(inner, $"pipeline: topics of the modules that read {name}"); break;
+                case "frequency": NotNeeded(inner, "the value is only informational; records are processed when they arrive"); break;
+                case "modules" when source.IsUnknown(inner): NotKnown(inner, $"pipeline: \"topics\" of the modules that read {name}"); break;
                 case "modules" when content is JsonArray modules:
                     foreach (var module in modules.Select(Text))
                     {
@@ -196,9 +197,9 @@ internal sealed class PythonImport
                         read.Add(name);
                     }
 
-                    Take(inner, $"pipeline: topics of {string.Join(", ", modules.Select(module => $"modules.{Text(module)}"))}", () => { });
+                    Take(inner, $"pipeline: \"topics\" of {string.Join(", ", modules.Select(module => $"modules.{Text(module)}"))}", () => { });
                     break;
-                default: Refuse(inner, "no key of the Python library that is known here"); break;
+                default: Refuse(inner, "not a known key of the Python library"); break;
             }
         });
     }
@@ -229,38 +230,38 @@ internal sealed class PythonImport
     }
 
     private void Output(string module, string path, JsonNode? value) =>
-        Take(path, $"pipeline: modules.{module}.output, as it is written", () => Module(module)["output"] = Text(value));
+        Take(path, $"pipeline: modules.{module}.output, unchanged", () => Module(module)["output"] = Text(value));
 
     private void ModuleOutput(string key, string path, JsonNode? value)
     {
         if (key == "topics") Each(path, value, Output);
         else if (key == "topic_prefix") Prefix(path, value);
-        else if (key == "window_size" && Text(value) == "1") NotNeeded(path, "it is the default of output topics");
-        else if (key == "window_size") Refuse(path, "is a topic's own: write \"window\" under topics, for the output topic's name");
-        else Refuse(path, "no key of the Python library that is known here");
+        else if (key == "window_size" && Text(value) == "1") NotNeeded(path, "1 is the default window size of output topics");
+        else if (key == "window_size") Refuse(path, "the window size is set per topic. Declare the output topic under \"topics\" and set its \"window\"");
+        else Refuse(path, "not a known key of the Python library");
     }
 
     private void Prefix(string path, JsonNode? value)
     {
         if (source.IsUnknown(path))
-            NotKnown(path, "pipeline: \"output\" of each module whose topic has another name than MODULE-OUTPUT- and the module's in capitals");
-        else if (Text(value) == "MODULE-OUTPUT-") NotNeeded(path, "it is the default: MODULE-OUTPUT- and the module's name in capitals");
-        else Refuse(path, "a module's \"output\" has the whole name of its topic; write it where the default MODULE-OUTPUT-NAME is not right");
+            NotKnown(path, "pipeline: \"output\" of each module whose output topic is not named MODULE-OUTPUT- plus the module name in upper case");
+        else if (Text(value) == "MODULE-OUTPUT-") NotNeeded(path, "the default output topic is already MODULE-OUTPUT- plus the module name in upper case");
+        else Refuse(path, "the prefix is not configurable. Set \"output\" to the full topic name for each module that does not use MODULE-OUTPUT-NAME");
     }
 
     private void Expire(string path, JsonNode? value)
     {
         if (source.IsUnknown(path))
         {
-            NotKnown(path, "pipeline: \"ttl\" of each topic that has none");
+            NotKnown(path, "pipeline: \"ttl\" of each topic that has no TTL");
             return;
         }
 
         var ttl = $"{Text(value)}s";
         var fresh = Topics.Where(topic => topic.Value is JsonObject own && own["ttl"] is null && readers.Values.Any(read => read.Contains(topic.Key))
             && IsAdded(own)).ToList();
-        if (fresh.Count == 0) NotNeeded(path, "each topic of the pipeline has a ttl of its own, or none where its data is sent once a month");
-        else Take(path, $"pipeline: ttl of {string.Join(", ", fresh.Select(topic => topic.Key))}; the others have their own",
+        if (fresh.Count == 0) NotNeeded(path, "each topic of the pipeline sets its own \"ttl\", or has none because its data arrives monthly");
+        else Take(path, $"pipeline: \"ttl\" of {string.Join(", ", fresh.Select(topic => topic.Key))}; the other topics keep their own setting",
             () => fresh.ForEach(topic => topic.Value!["ttl"] = ttl));
     }
 
@@ -276,10 +277,10 @@ internal sealed class PythonImport
             case "log_file": Take(path, "node: log.file", () => log["file"] = Text(value), "DATA_ANALYSIS_LOG"); break;
             case "max_bytes": Take(path, "node: log.fileBytesMax", () => log["fileBytesMax"] = value?.DeepClone(), "ANALYTICS__Log__FileBytesMax"); break;
             case "backup_count" when value is JsonValue count && count.TryGetValue<long>(out var kept):
-                Take(path, "node: log.filesKept, which counts the current file too", () => log["filesKept"] = kept + 1); break;
+                Take(path, "node: log.filesKept, which includes the current file", () => log["filesKept"] = kept + 1); break;
             case "backup_count" when source.IsUnknown(path): NotKnown(path, "node: log.filesKept", "ANALYTICS__Log__FilesKept"); break;
             case "level" or "log_level": Take(path, "node: log.level", () => log["level"] = Text(value), "LOG_LEVEL"); break;
-            default: Refuse(path, "no key of the Python library that is known here"); break;
+            default: Refuse(path, "not a known key of the Python library"); break;
         }
     }
 

@@ -30,7 +30,7 @@ internal static partial class YamlTree
             throw new FormatException($"line {wrong.Start.Line}, column {wrong.Start.Column}: {wrong.Message}");
         }
 
-        throw new FormatException("it is not one YAML mapping");
+        throw new FormatException("must contain exactly one YAML document whose root is a mapping");
     }
 
     // The library reads what is nested by calls within calls.
@@ -41,13 +41,14 @@ internal static partial class YamlTree
         while (parser.MoveNext())
         {
             depth += parser.Current!.NestingIncrease;
-            if (depth > DepthMax) throw new YamlException(parser.Current.Start, parser.Current.End, "it is nested too deep");
+            if (depth > DepthMax) throw new YamlException(parser.Current.Start, parser.Current.End, "the document is nested too deeply");
         }
     }
 
     private static SourceValue Value(YamlNode node, ValueCounter work, int depth)
     {
-        if (depth > DepthMax || ++work.Values > ValuesMax) throw new YamlException(node.Start, node.End, "its references make more of it than settings need");
+        if (depth > DepthMax || ++work.Values > ValuesMax)
+            throw new YamlException(node.Start, node.End, "the document is too large or too deeply nested after its aliases are expanded");
         return node switch
         {
             YamlMappingNode mapping => Mapping(mapping, work, depth),
@@ -77,7 +78,7 @@ internal static partial class YamlTree
     {
         var text = scalar.Value ?? "";
         var line = (int)scalar.Start.Line;
-        if (text.Contains("{{", StringComparison.Ordinal)) return UnknownValue.Because(line, "is a place that a template fills");
+        if (text.Contains("{{", StringComparison.Ordinal)) return UnknownValue.Because(line, "contains a template placeholder");
         if (!text.Contains("${", StringComparison.Ordinal)) return scalar.Style == ScalarStyle.Plain ? Plain(text) : new ScalarValue(text);
         List<Remark> remarks = [];
         var filled = Placeholder().Replace(text, match =>
@@ -89,7 +90,7 @@ internal static partial class YamlTree
         if (!isWhole)
             return UnknownValue.For(
                 remarks.Where(remark => remark.Default is null)
-                    .DefaultIfEmpty(new Remark(line, RemarkKind.NotKnown, "has a placeholder that is not understood")));
+                    .DefaultIfEmpty(new Remark(line, RemarkKind.NotKnown, "contains a placeholder with unsupported syntax")));
         var known = Plain(filled);
         known.Add(remarks);
         return known;

@@ -19,7 +19,7 @@ STEPS_MOST = 1_000_000
 LENGTH_MOST = 1_000_000
 MEMORY_MOST = 1 << 30
 REMARKS_MOST = 8  # Who wants to know more looks at the lines that are named.
-UNDECIDED = "under a condition or in a loop, which is not decided here"
+UNDECIDED = "in a conditional block or loop that the import cannot evaluate"
 
 OPERATORS = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul, ast.Div: operator.truediv, ast.FloorDiv: operator.floordiv,
@@ -95,7 +95,7 @@ class Many(Told):
         return not self == other
 
     def __repr__(self):
-        raise Unknown("compares or writes a list or dict, which is not worked out")
+        raise Unknown("compares or formats a list or dict, which the import cannot evaluate")
 
 
 class Dict(Many, dict):
@@ -167,8 +167,8 @@ class Reader:
             try:
                 getattr(self, type(statement).__name__, lambda _: None)(statement)
             except RecursionError:
-                self.notes.append((self.line, "cannot be read: it is nested too deep"))
-                self.lose(statement, "cannot be read")
+                self.notes.append((self.line, "the statement is nested too deeply to evaluate"))
+                self.lose(statement, "cannot be evaluated")
         self.doubt = outer
 
     def lose(self, node, why):
@@ -191,18 +191,18 @@ class Reader:
                 runs = field == "finalbody" or isinstance(node, (ast.With, ast.AsyncWith))
                 self.run([] if is_main and field == "body" else parts, self.doubt if runs else UNDECIDED)
             elif field == "name" and part:
-                self.scopes[-1][part] = Leaf(Unknown, self.remark("is set by a block"))
+                self.scopes[-1][part] = Leaf(Unknown, self.remark("is set by a block statement"))
             else:
                 for inner in parts:
                     if isinstance(inner, ast.AST):
-                        self.lose(inner, "is set by a loop or block, which is not run")
+                        self.lose(inner, "is set by a loop or block that the import does not run")
 
     If = For = AsyncFor = While = Try = TryStar = With = AsyncWith = Match = block
 
     def FunctionDef(self, node):
         self.set(node.name, self.outside(node.name))
         given = [part.arg for part in ast.walk(node.args) if isinstance(part, ast.arg)]
-        self.scopes.append(Scope({name: Leaf(Unknown, self.remark("is given to a function")) for name in given}))
+        self.scopes.append(Scope({name: Leaf(Unknown, self.remark("depends on a function parameter")) for name in given}))
         self.run(node.body, f"by {node.name}()")
         self.scopes.pop()
 
@@ -230,10 +230,10 @@ class Reader:
             if name.name != "*":
                 self.set(name.asname or name.name, self.outside(f"{module}.{name.name}"))
             elif module not in ("os", "typing", "datetime"):
-                advice = "import that one too, or write its settings into this one"
-                self.notes.append((self.line, f"{module} is another file, and what it holds is not read: {advice}"))
+                advice = "Import that file too, or copy its settings into this file"
+                self.notes.append((self.line, f"{module} is a separate file and was not read. {advice}"))
                 for known, value in self.scopes[-1].items():
-                    self.scopes[-1][known] = value.by(self.remark(f"by what is imported from {module}", "Condition"))
+                    self.scopes[-1][known] = value.by(self.remark(f"by the wildcard import from {module}", "Condition"))
 
     def Expr(self, node):
         self.work_out(node.value)
@@ -263,7 +263,7 @@ class Reader:
     # Names and members
 
     def outside(self, path):
-        return Leaf(Unknown, self.remark(f"needs {path[:100]}, which is outside this file"), path=path)
+        return Leaf(Unknown, self.remark(f"depends on {path[:100]}, which is defined outside this file"), path=path)
 
     def set(self, name, value):
         """None deletes it."""
@@ -276,7 +276,7 @@ class Reader:
     def touch(self, value):
         """It is changed: so may be everything else that its name may stand for."""
         for other in value.others:
-            other.by(self.remark("by another name that may stand for it", "Condition"))
+            other.by(self.remark("through another variable that may refer to the same object", "Condition"))
 
     def change(self, of, work):
         """Lets some work change a dict or list. What may run or not gets a copy, and what it changes there is told."""
@@ -302,7 +302,7 @@ class Reader:
             self.store(target.value, value)
         elif isinstance(target, (ast.Tuple, ast.List)):
             is_known = isinstance(value, (List, Tuple)) and len(value) == len(target.elts) and not any(isinstance(part, ast.Starred) for part in target.elts)
-            unknown = value and Leaf(Unknown, *(value.remarks or [self.remark("is taken out of a value that is not known")]))
+            unknown = value and Leaf(Unknown, *(value.remarks or [self.remark("is unpacked from an unknown value")]))
             for index, part in enumerate(target.elts):
                 self.store(part, value[index] if is_known else unknown)
         else:
@@ -314,7 +314,7 @@ class Reader:
                     place = plain(key) if all(remark[1] == "Environment" for remark in key.remarks) else plain(Leaf(Unknown))
                     self.change(of, lambda members: members.pop(place) if value is None else operator.setitem(members, place, value))
                 except (Unknown, LookupError, TypeError):
-                    of.by(self.remark(self.doubt, "Condition") if self.doubt else self.remark("gets or loses a member here that is not known"))
+                    of.by(self.remark(self.doubt, "Condition") if self.doubt else self.remark("has an unknown entry added or removed on this line"))
 
     def update(self, of, other):
         """Puts members of a dict, or pairs, into a dict."""
@@ -325,7 +325,7 @@ class Reader:
             why = unknown.args
         except (TypeError, ValueError):
             why = other.remarks
-        return of.by(*why or [self.remark("also has members that are not known")])
+        return of.by(*why or [self.remark("also contains unknown entries")])
 
     # Expressions
 
@@ -340,7 +340,7 @@ class Reader:
         except Unknown as unknown:
             why = unknown.args
         except (ArithmeticError, AttributeError, LookupError, MemoryError, TypeError, ValueError) as wrong:
-            why = [f"ends in Python with {type(wrong).__name__}"]
+            why = [f"raises {type(wrong).__name__}"]
         line = getattr(node, "lineno", self.line)
         return Leaf(Unknown).by(*[self.remark(part, line=line) if isinstance(part, str) else part for part in why])
 
@@ -367,11 +367,11 @@ class Reader:
         else:
             is_setting = result is None or isinstance(result, (int, float)) and math.isfinite(result) and abs(result) < 1 << 63
         if not is_setting:
-            raise Unknown("is no value that a setting has")
+            raise Unknown("has a type that is not valid for a setting")
         return Leaf(result, *remarks)
 
     def other(self, node):
-        raise Unknown("is a function, and nothing is executed" if isinstance(node, ast.Lambda) else "is known only when it is executed")
+        raise Unknown("is a function, and the import does not execute code" if isinstance(node, ast.Lambda) else "is known only at run time")
 
     def Constant(self, node):
         return self.made(node.value)
@@ -386,7 +386,7 @@ class Reader:
                 return names[name]
         if hasattr(builtins, name) or name == "__file__":
             return self.outside(name)
-        raise Unknown(f"needs {name}, which is not set in this file")
+        raise Unknown(f"depends on {name}, which is not defined in this file")
 
     def NamedExpr(self, node):
         value = self.work_out(node.value)
@@ -400,7 +400,7 @@ class Reader:
         plain(of)
         if isinstance(of, Scope) and node.attr in of:
             return of[node.attr]
-        raise Unknown(f"takes .{node.attr} of what it is not known for")
+        raise Unknown(f"reads the attribute .{node.attr}, which the import cannot resolve")
 
     def Index(self, node):  # Of Python 3.8.
         return self.work_out(node.value)
@@ -418,7 +418,7 @@ class Reader:
         try:
             return of[plain(key)].by(*of.remarks)
         except LookupError:
-            raise Unknown("takes a member that is not known to be there", *of.remarks) from None
+            raise Unknown("reads an entry that may not exist", *of.remarks) from None
 
     def sequence(self, node):
         """Also what a call is given."""
@@ -503,7 +503,7 @@ class Reader:
         size = math.prod(len(value) if hasattr(value, "__len__") else value for value in known if isinstance(value, (str, list, tuple, int)))
         is_huge = isinstance(sign, ast.Mult) and size > LENGTH_MOST and not all(isinstance(value, int) for value in known)
         if is_huge or isinstance(sign, (ast.Pow, ast.LShift)) and isinstance(known[1], int) and known[1] > 64:
-            raise Unknown("makes more than a setting can be", *told(left), *told(right))
+            raise Unknown("evaluates to a value that is too large for a setting", *told(left), *told(right))
         return self.apply(OPERATORS[type(sign)], left, right)
 
     def JoinedStr(self, node):
@@ -540,14 +540,15 @@ class Reader:
             return self.update(self.update(Dict(), first), named)
         if path in ("copy.copy", "copy.deepcopy"):
             return getattr(copy, path[5:])(first)
-        name = f"{path}()" if path else "a function that is not known"
+        name = f"{path}()" if path else "an unknown function"
         if not path or not hasattr(builtins, path) and not path.startswith(HARMLESS):
             for value in values:  # It may set something in a dict that it is given.
                 if isinstance(value, (Dict, List)):
                     value.by(self.remark(f"by {name}", "Condition", line=line))
         if not path:
             plain(of)
-        raise Unknown(f"is what {name} returns, and nothing is executed", *[remark for value in values if isinstance(value, Leaf) for remark in value.remarks])
+        raise Unknown(f"is the result of {name}, which the import does not run",
+                      *[remark for value in values if isinstance(value, Leaf) for remark in value.remarks])
 
     def method(self, of, name, given, named):
         if isinstance(of, Leaf):
@@ -598,9 +599,9 @@ class Reader:
 def read(source, encoding=None):
     reader = Reader()
     if sys.version_info < (3, 8):
-        return {"problem": "it takes Python 3.8 or later to read it", "line": 1}
+        return {"problem": "reading the file requires Python 3.8 or later", "line": 1}
     if len(source) > LENGTH_MOST:
-        return {"problem": "it is larger than settings are", "line": 1}
+        return {"problem": "the file is too large for a settings file", "line": 1}
     try:
         text = source.decode(encoding or tokenize.detect_encoding(io.BytesIO(source).readline)[0])
     except (LookupError, SyntaxError, UnicodeError):
@@ -612,9 +613,9 @@ def read(source, encoding=None):
     except SyntaxError as wrong:
         return {"problem": wrong.msg, "line": wrong.lineno or 1}
     except TooMuch:
-        reader.notes.append((reader.line, "makes more of its values than settings need: nothing from here on was read"))
+        reader.notes.append((reader.line, "the evaluation limit was reached, so the rest of the file was not read"))
     except (MemoryError, RecursionError, ValueError):
-        return {"problem": "it is nested too deep, or larger than settings are", "line": reader.line}
+        return {"problem": "the file is too large or too deeply nested", "line": reader.line}
     return reader.report()
 
 

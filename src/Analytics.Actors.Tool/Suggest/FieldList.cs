@@ -32,7 +32,7 @@ internal static class FieldList
     /// <summary>In how many items something is.</summary>
     public static string Share(int count, int items) => count == items
         ? string.Create(CultureInfo.InvariantCulture, $"in all {items:#,0} items")
-        : string.Create(CultureInfo.InvariantCulture, $"in {count:#,0} of {items:#,0} items; {items - count:#,0} had none");
+        : string.Create(CultureInfo.InvariantCulture, $"in {count:#,0} of {items:#,0} items (missing in {items - count:#,0})");
 
     /// <summary>What is known of a member's numbers, and where it is missing.</summary>
     public static string Remark(FieldProfile member, int items)
@@ -43,9 +43,9 @@ internal static class FieldList
             known.Add(member.Min == member.Max ? string.Create(CultureInfo.InvariantCulture, $"always {member.Max:0.###}")
                 : string.Create(CultureInfo.InvariantCulture, $"{member.Min:0.###} to {member.Max:0.###}"));
             if (FieldNameHints.Unit(member.Path, member.Max) is { } unit) known.Add(unit);
-            if (member.Max is 65_535 or 32_767 or 2_147_483_647 or 4_294_967_295) known.Add("not sure: does the largest one stand for \"no value\"?");
+            if (member.Max is 65_535 or 32_767 or 2_147_483_647 or 4_294_967_295) known.Add("uncertain: the maximum may be a sentinel for \"no value\"");
         }
-        else if (member.Numbers > 0) known.Add("not sure: a number in some items, a text in others");
+        else if (member.Numbers > 0) known.Add("uncertain: a number in some items and a string in others");
         if (member.Count < items) known.Add(string.Create(CultureInfo.InvariantCulture, $"in {member.Count:#,0} of {items:#,0} items"));
         return string.Join(", ", known);
     }

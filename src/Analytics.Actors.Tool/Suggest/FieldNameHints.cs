@@ -75,12 +75,12 @@ internal static class FieldNameHints
         var words = Words(Last(path));
         bool Has(params string[] any) => words.Exists(any.Contains);
         if (words[^1] is "num" or "count") return null;
-        if (Has("soc", "soh", "percent", "percentage")) return most <= 1 ? "a share of 0 to 1, by its size" : "%";
-        if (Has("kwh", "wh", "energy", "electricity")) return Has("wh") || most > 10_000_000 ? "Wh, by its size" : "kWh";
-        if (Has("power", "kw", "watt", "load")) return most > 20_000 ? "W, by its size: modules that come with a node expect kW" : "kW, by its name and size";
+        if (Has("soc", "soh", "percent", "percentage")) return most <= 1 ? "probably a fraction from 0 to 1" : "%";
+        if (Has("kwh", "wh", "energy", "electricity")) return Has("wh") || most > 10_000_000 ? "probably Wh" : "kWh";
+        if (Has("power", "kw", "watt", "load")) return most > 20_000 ? "probably W, but the shipped modules expect kW" : "probably kW";
         if (Has("voltage", "volt")) return "V";
-        if (Has("current", "ampere", "amp")) return most > 5_000 ? "mA, by its size" : "A";
-        if (Has("temperature", "temp")) return most > 200 ? "not °C, by its size" : "°C";
+        if (Has("current", "ampere", "amp")) return most > 5_000 ? "probably mA" : "A";
+        if (Has("temperature", "temp")) return most > 200 ? "too large for °C" : "°C";
         return null;
     }
 

@@ -28,7 +28,7 @@ internal sealed partial class ShapeSuggestion(
         if (run is null || run.Count() < NumberedMin) return false;
         var count = run.Max(member => int.Parse(member.Number.Groups["number"].Value, System.Globalization.CultureInfo.InvariantCulture));
         declaration.Set("shape", $"{{ \"kind\": \"tariff\", \"member\": {InputName}, \"prefix\": {Declaration.Text(run.Key)}, \"count\": {count} }}",
-            $"{run.Key}1 to {run.Key}{count} as one list");
+            $"Combines {run.Key}1 to {run.Key}{count} into one list.");
         MergePartial(device: null);
         SetFields(members.Where(member => member.IsScalar && !run.Any(numbered => numbered.Member == member)));
         return true;
@@ -41,7 +41,7 @@ internal sealed partial class ShapeSuggestion(
         var start = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsStart(member.Path));
         if (session is null || start is null) return false;
         if (StartsAgain(session.Path, start.Path)) return Validity(session.Path, start.Path);
-        declaration.Set("mode", "\"second\"", $"each {session.Path} is a charging session of its own: those of one second come together");
+        declaration.Set("mode", "\"second\"", $"Each {session.Path} identifies a charging session. Items from the same second are grouped.");
         declaration.Set("window", "2");
         declaration.Set("shape", $"{{ \"kind\": \"orders\", \"member\": {InputName} }}");
         return true;
@@ -57,7 +57,7 @@ internal sealed partial class ShapeSuggestion(
         var end = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsEnd(member.Path));
         var until = end is null ? "" : $", \"until\": {Declaration.Text(end.Path)}";
         declaration.Set("shape", $"{{ \"kind\": \"tariff\", \"member\": {InputName}, \"from\": {Declaration.Text(start)}{until} }}",
-            $"the same {id} has several {start}: each counts from then on");
+            $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
         // Prices stand in lists and objects of any kind: all of it counts.
         declaration.Set("fields", Declaration.List(members.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
         return true;
@@ -73,7 +73,7 @@ internal sealed partial class ShapeSuggestion(
             if (series.Count == 0 || time is null) continue;
             var numbered = series.All(member => AreNumbers(member.Path)) ? series : [];
             var keysText = $"\"keys\": {Declaration.Text(keys.Path)}, \"times\": {Declaration.Text(FieldNameHints.Last(time.Path))}";
-            var doubt = IsDistinct(keys.Path) ? "" : $"; not sure: some items have one {keys.Path} twice";
+            var doubt = IsDistinct(keys.Path) ? "" : $" Uncertain: {keys.Path} contains duplicates in some items.";
             if (periodMs is { } period && numbered.Count > 0)
             {
                 SetGrid(period, $"{keysText},\n  \"series\": {Declaration.List(series.Select(member => member.Path))}", series, doubt);
@@ -82,7 +82,7 @@ internal sealed partial class ShapeSuggestion(
 
             if (periodMs is { } every) SetWeek(every);
             declaration.Set("shape", $"{{ \"kind\": \"aligned\", {keysText},\n  \"series\": {Declaration.List(series.Select(member => member.Path))} }}",
-                $"lists with one value for each of {keys.Path}{doubt}");
+                $"Parallel lists with one value per entry of {keys.Path}.{doubt}");
             return true;
         }
 
@@ -99,14 +99,17 @@ internal sealed partial class ShapeSuggestion(
         if (device.Path is null) return false;
         if (device.Most < 1.2)
         {
-            declaration.Remark($"Each station has one {device.Path} here. Where it may have several: \"mode\": \"device\", \"device\": \"{device.Path}\".");
+            declaration.Remark($"Each sampled station has one {device.Path}. If a station can have several, "
+                + $"set \"mode\": \"device\", \"device\": \"{device.Path}\".");
             return false;
         }
 
         var most = stations.Max(items => Ids(items, device.Path).Distinct().Count());
-        if (!MergePartial(device.Path)) declaration.Set("mode", "\"device\"", $"a station has up to {most} {device.Path}: the newest item of each");
+        if (!MergePartial(device.Path))
+            declaration.Set("mode", "\"device\"", $"A station has up to {most} values of {device.Path}. The window keeps the latest item for each.");
         declaration.Set("device", Declaration.Text(device.Path));
-        declaration.Set("shape", $"{{ \"kind\": \"devices\", \"member\": {InputName} }}", device.Repeated ? "" : "not sure: none was seen twice");
+        declaration.Set("shape", $"{{ \"kind\": \"devices\", \"member\": {InputName} }}",
+            device.Repeated ? "" : "Uncertain: no device occurs twice in the sample.");
         SetFields(members.Where(member => member != form.Station));
         return true;
     }
@@ -125,7 +128,7 @@ internal sealed partial class ShapeSuggestion(
         var inside = form.Items.Select(item => FieldProfile.At(item.Json, list.Path)).OfType<JsonElement>()
             .Where(entries => entries.ValueKind == JsonValueKind.Array).SelectMany(entries => entries.EnumerateArray()).Take(50_000).ToList();
         declaration.Set("shape", $"{{ \"kind\": \"columns\", \"list\": {Declaration.Text(list.Path)} }}",
-            "the station stands beside a list: one list per field of it");
+            "Each item has a station id and a list. The module input has one list per field of the list's entries.");
         if (FieldList.Write(FieldProfile.Of(inside), inside.Count, hasTypes: true) is { } fields) declaration.Set("fields", fields);
         return true;
     }
@@ -139,26 +142,28 @@ internal sealed partial class ShapeSuggestion(
     private IEnumerable<int> RowsPerRecord => byStation.Take(StationsMax).SelectMany(rows => rows.GroupBy(row => row.Record)).Select(rows => rows.Count());
 
     private void SetWeek(long period) =>
-        declaration.Set("window", $"{RowTimes.RowsOfAWeek(period)}", $"a row every {DurationText.Of(period)}, one a record: a week of them, as lists");
+        declaration.Set("window", $"{RowTimes.RowsOfAWeek(period)}",
+            $"One row per record, every {DurationText.Of(period)}. The window keeps one week of rows as lists.");
 
     private void SetGrid(long period, string inside, IEnumerable<FieldProfile> series, string doubt)
     {
         var rows = Math.Max(RowsPerRecord.Max(), RowTimes.RowsOfAWeek(period));
         declaration.Set("mode", "\"merge\"", "");
-        declaration.Set("window", $"{rows}", $"rows, of {DurationText.Of(period)} each");
-        declaration.Set("period", $"\"{DurationText.Of(period)}\"", "by the rows' times");
+        declaration.Set("window", $"{rows}", $"The number of rows to keep. Each row covers {DurationText.Of(period)}.");
+        declaration.Set("period", $"\"{DurationText.Of(period)}\"", "Inferred from the times of the rows.");
         var single = Numbers.Any() ? $",\n  \"rowSeries\": {Declaration.List(Numbers.Select(member => member.Path))}" : "";
         var sizes = series.Concat(Numbers).Select(
             member => $"{FieldNameHints.Last(member.Path)} {FieldList.Remark(member, form.Items.Count)}{Missing(member)}");
-        declaration.Set("shape", $"{{\n  \"kind\": \"grid\", {inside}{single}\n}}", $"{string.Join("; ", sizes)}{doubt}");
+        declaration.Set("shape", $"{{\n  \"kind\": \"grid\", {inside}{single}\n}}", $"Values: {string.Join("; ", sizes)}.{doubt}");
         var others = members.Except([form.Station!, time!, .. series, .. Numbers]).Select(member => member.Path)
             .Where(path => !inside.Contains(Declaration.Text(path), StringComparison.Ordinal)).ToList();
-        if (others.Count > 0) declaration.Remark($"Rows of numbers, without {string.Join(", ", others)}: a window without \"period\" and \"shape\" has all.");
+        if (others.Count > 0)
+            declaration.Remark($"The numeric grid omits {string.Join(", ", others)}. To keep all fields, remove \"period\" and \"shape\".");
     }
 
     // Protobuf leaves out zeros.
     private string Missing(FieldProfile member) => member.Count == form.Items.Count ? ""
-        : $" (not sure: if a missing one means 0, {{ \"from\": {Declaration.Text(member.Path)}, \"default\": 0 }})";
+        : $" (uncertain: if a missing value means 0, use {{ \"from\": {Declaration.Text(member.Path)}, \"default\": 0 }})";
 
     // Some senders leave out what has not changed.
     private bool MergePartial(string? device)
@@ -174,7 +179,7 @@ internal sealed partial class ShapeSuggestion(
         }
 
         if (partial * 20 <= all) return false;
-        declaration.Set("mode", "\"merge\"", "some items have only what has changed");
+        declaration.Set("mode", "\"merge\"", "Some items are partial updates that contain only the changed fields.");
         return true;
     }
 

@@ -42,7 +42,7 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
             {{declaration}} },
               "modules": { {{module}} } }
             """;
-        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the proposed topic");
+        var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the suggested topic");
         return reading.Configuration is { } pipeline
             ? pipeline with { TimeZone = clock }
             : throw new InvalidOperationException($"{string.Join('\n', reading.Problems)}\n{declaration}");
@@ -52,7 +52,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
     {
         var split = new SplitRecord();
         RecordSplitter.Split(Sample.DefaultTopic, sample.Records[0].Value, split);
-        return $"none of {sample.Records.Count:#,0} records holds an object{(split.Rejected is [var first, ..] ? $"; the first one: {first.Reason}" : "")}";
+        return $"none of the {sample.Records.Count:#,0} sampled records contains a JSON object"
+            + (split.Rejected is [var first, ..] ? $". The first record was rejected: {first.Reason}" : "");
     }
 
     // Reports how many records are usable with this declaration, and why the others are not.
@@ -70,8 +71,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
                 rejected[reason] = rejected.GetValueOrDefault(reason) + 1;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"{usable:#,0} of {sample.Records.Count:#,0} records can be used")
-            + string.Concat(rejected.Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with {reason.Key}")));
+        return string.Create(CultureInfo.InvariantCulture, $"This declaration accepts {usable:#,0} of {sample.Records.Count:#,0} sampled records")
+            + string.Concat(rejected.Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
     }
 
     private static List<RecordedLine> Newest(IReadOnlyList<RecordedLine> records, string topic)

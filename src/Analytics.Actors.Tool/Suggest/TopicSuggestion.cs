@@ -44,26 +44,27 @@ internal sealed class TopicSuggestion
 
     private void DeclareEnvelope()
     {
-        if (sample.Unwrap.Count > 0) declaration.Set("unwrap", Wrappings.Write(sample.Unwrap), "what stands around the values");
+        if (sample.Unwrap.Count > 0) declaration.Set("unwrap", Wrappings.Write(sample.Unwrap), "The layers that wrap the record values.");
         if (form.Envelope is [{ Kind: EnvelopeKind.Object }]) return;
         var names = form.Envelope.Select(envelope => envelope.Member is { } member
             ? member is "object" or "list" ? $"{{ \"member\": \"{member}\" }}" : Declaration.Text(member)
             : $"\"{envelope.Kind.ToString().ToLowerInvariant()}\"").ToList();
-        declaration.Set("envelope", names.Count == 1 ? names[0] : $"[{string.Join(", ", names)}]", form.Envelope[0].Member is null ? "" : "the list of items");
+        declaration.Set("envelope", names.Count == 1 ? names[0] : $"[{string.Join(", ", names)}]",
+            form.Envelope[0].Member is null ? "" : "The field that contains the list of items.");
     }
 
     private void DeclareGlobal()
     {
         var lists = form.Members.Where(member => member.ObjectLists > 0 && !member.Path.Contains('.', StringComparison.Ordinal))
             .Select(member => Declaration.Text(member.Path)).ToList();
-        declaration.Set("scope", "\"global\"", KeyHint is { } keys ? $"not sure: no member names a station{keys}"
+        declaration.Set("scope", "\"global\"", KeyHint is { } keys ? $"Uncertain: no field contains a station id{keys}."
             : form.Envelope[0].Member is null && lists.Count > 0
-            ? $"not sure: no member names a station; if what {string.Join(" or ", lists)} lists does, that is the \"envelope\", "
-                + "and its path there the \"station\""
-            : "no member names a station, so it counts for all of them");
+            ? $"Uncertain: no field contains a station id. If the entries of {string.Join(" or ", lists)} do, set \"envelope\" to that list "
+                + "and \"station\" to the path of the id in an entry."
+            : "No field contains a station id, so the data applies to all stations.");
         var fields = Fields(form.Members);
         if (form.Envelope[0].Member is { } list)
-            declaration.Set("shape", $"{{ \"kind\": \"columns\", \"list\": {Declaration.Text(list)} }}", "a list per field");
+            declaration.Set("shape", $"{{ \"kind\": \"columns\", \"list\": {Declaration.Text(list)} }}", "The module input has one list per field.");
         if (fields is not null) declaration.Set("fields", fields);
     }
 
@@ -71,13 +72,14 @@ internal sealed class TopicSuggestion
     {
         var station = form.Station!;
         var others = form.Members.Where(member => member != station && member.IsScalar && FieldNameHints.StationRank(member.Path) > FieldNameHints.Unlikely)
-            .Select(member => $"{member.Path} ({member.Distinct:#,0} of them)").ToList();
+            .Select(member => $"{member.Path} ({member.Distinct:#,0} distinct)").ToList();
         declaration.Set("station", Declaration.Text(station.Path),
-            $"{byStation.Count:#,0} {(byStation.Count == 1 ? "station" : "stations")}, {Share(station.Count)}"
-                + (others.Count > 0 ? $"; not sure: it might be {string.Join(" or ", others)}" : "")
-                + (FieldNameHints.StationRank(station.Path) <= FieldNameHints.Unlikely ? $"; not sure: no member is called a station's id{KeyHint}" : ""));
+            $"{byStation.Count:#,0} {(byStation.Count == 1 ? "station" : "stations")}. The field is present {Share(station.Count)}."
+                + (others.Count > 0 ? $" Uncertain: the station id could also be {string.Join(" or ", others)}." : "")
+                + (FieldNameHints.StationRank(station.Path) <= FieldNameHints.Unlikely ? $" Uncertain: no field name suggests a station id{KeyHint}." : ""));
         if (byStation.Max(items => items.Count()) is < 3 and var most)
-            declaration.Remark($"Not sure how a window is kept: stations have {(most == 1 ? "one item" : "two items")} at most here. More records show more.");
+            declaration.Remark($"Uncertain: the sample has at most {(most == 1 ? "one item" : "two items")} per station, "
+                + "which is too few to infer the update mode. Sample more records.");
         var periodMs = time is null ? null : RowTimes.Period(byStation.Take(StationsMax).Select(rows => rows.Select(TimeOf).OfType<long>()));
         if (time is not null) DeclareTime(periodMs ?? 0);
         var shape = new ShapeSuggestion(declaration, topic, form, byStation, time, periodMs);
@@ -87,7 +89,7 @@ internal sealed class TopicSuggestion
     // A gateway may put the station id into the record key, because a charger's messages do not contain it.
     private string? KeyHint =>
         sample.Records.Select(record => record.Key).OfType<byte[]>().Select(Encoding.UTF8.GetString).Distinct().Take(3).ToList() is { Count: > 1 } keys
-            ? $", but the records' keys may: {string.Join(", ", keys)}"
+            ? $", but the record keys may be station ids: {string.Join(", ", keys)}"
             : null;
 
     private void DeclareTime(long periodMs)
@@ -96,17 +98,17 @@ internal sealed class TopicSuggestion
             .GroupBy(item => item.Record, (record, rows) => (TimestampMs: sample.Records[record].TimestampMs ?? -1, NewestMs: rows.Max(TimeOf) ?? -1))
             .Where(record => record.TimestampMs > 0).ToList();
         var zone = RowTimes.Zone([.. newest.Select(record => record.NewestMs - record.TimestampMs)], periodMs, clock, newest.FirstOrDefault().TimestampMs);
-        declaration.Set("time", Declaration.Text(time!.Path), $"{Share(time.Count)}"
-            + (newest.Count > 0 && zone is null ? $"; not sure of which time zone: the records' timestamps do not fit {clock}, nor another one" : ""));
+        declaration.Set("time", Declaration.Text(time!.Path), $"The event time. The field is present {Share(time.Count)}."
+            + (newest.Count > 0 && zone is null ? $" Uncertain: the record timestamps match neither the time zone {clock} nor any other." : ""));
         if (zone is not null && zone != clock)
         {
             var offset = TimeSpan.FromMilliseconds(zone.OffsetAt(0));
             var text = string.Create(CultureInfo.InvariantCulture, $"{(offset < TimeSpan.Zero ? '-' : '+')}{offset:hh\\:mm}");
             var doubt = offset != TimeSpan.Zero && periodMs >= 30 * 60_000
-                ? $"; not sure: {DurationText.Of(periodMs)} more, if a row is sent when its time is over"
+                ? $" Uncertain: add {DurationText.Of(periodMs)} to the offset if each row is sent at the end of its period."
                 : "";
             declaration.Set("timeZone", Declaration.Text(text),
-                $"by the records' timestamps; a zone with summer time needs its name, such as \"Europe/Berlin\"{doubt}");
+                $"Inferred from the record timestamps. For daylight saving time, use a zone name such as \"Europe/Berlin\".{doubt}");
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed class AnalyzeScenario : IBenchScenario
 
     public string Name => "analyze";
 
-    public string Description => "a module called by gRPC, 1,000 times a second";
+    public string Description => "Overhead of gRPC module calls at 1,000 calls/s.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -46,7 +46,7 @@ internal sealed class AnalyzeScenario : IBenchScenario
             rates.Add(perSecond);
             progress.Report(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Runs.Label(run, options)}: {perSecond:#,0} calls/s, beside the module's own time p50 {medians[^1]:0.0} ms, p99 {highest[^1]:0.0} ms"));
+                $"{Runs.Label(run, options)}: {perSecond:#,0} calls/s, overhead p50 {medians[^1]:0.0} ms, p99 {highest[^1]:0.0} ms"));
         }
 
         return
@@ -79,7 +79,8 @@ internal sealed class AnalyzeScenario : IBenchScenario
             var sentAt = Stopwatch.GetTimestamp();
             var request = new AnalyzeRequest { Module = Echo.ModuleName, Station = Encoding.UTF8.GetString(workload.At(number).Key), AsJson = true };
             var answer = await engine.AnalyzeAsync(request, cancellationToken: cancellation).ConfigureAwait(false);
-            if (answer.Outcome != Outcome.Result) throw new BenchFailedException($"station {request.Station}: {answer.Outcome}: {answer.Reason}");
+            if (answer.Outcome != Outcome.Result)
+                throw new BenchFailedException($"The call for station {request.Station} had the outcome {answer.Outcome}: {answer.Reason}");
             beside.Add(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds - answer.Milliseconds);
         }
     }

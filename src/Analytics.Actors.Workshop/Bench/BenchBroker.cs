@@ -79,7 +79,7 @@ internal sealed class BenchBroker : IAsyncDisposable
         }
 
         var held = Raw.Count(log.Partitions);
-        if (held != log.Records) throw new BenchFailedException($"{log.Records} records were written and the broker holds {held}");
+        if (held != log.Records) throw new BenchFailedException($"{log.Records} records were produced, but the broker has {held}.");
         return log;
     }
 

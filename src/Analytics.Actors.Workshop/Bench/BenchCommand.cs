@@ -17,26 +17,28 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
 {
     public Command Command()
     {
-        var names = new Argument<string[]>("SCENARIO") { Description = "what to measure [default: all]", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]>("SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
         names.CompletionSources.Add(_ => scenarios.Select(scenario => new System.CommandLine.Completions.CompletionItem(scenario.Name)));
-        var runs = Number("--runs", "runs of each variant; their median counts", 1, 1_000);
-        var records = Number("--records", "records of a run [default: the scenario's own]", 1_000, 100_000_000);
-        var stations = Number("--stations", "stations at most [default: the scenario's own]", 1, 10_000_000);
-        var seconds = Number("--seconds", "how long a run lasts that is a matter of time [default: the scenario's own]", 1, 86_400);
+        var runs = Number("--runs", "Number of runs per variant. The median is reported.", 1, 1_000);
+        var records = Number("--records", "Number of records per run. [default: depends on the scenario]", 1_000, 100_000_000);
+        var stations = Number("--stations", "Maximum number of stations. [default: depends on the scenario]", 1, 10_000_000);
+        var seconds = Number("--seconds", "Duration of a timed run, in seconds. [default: depends on the scenario]", 1, 86_400);
         var json = new Option<string?>("--json")
         {
-            Description = "the figures as JSON, to this file or instead of the table", Arity = ArgumentArity.ZeroOrOne, HelpName = "FILE",
+            Description = "Write the results as JSON to FILE. Without FILE, print JSON instead of the table.",
+            Arity = ArgumentArity.ZeroOrOne,
+            HelpName = "FILE",
         };
-        var check = new Option<bool>("--check") { Description = "fails (1) where a goal is not met" };
-        var cold = new Option<bool>("--no-warm-up") { Description = "the first round counts too" };
-        var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded one");
+        var check = new Option<bool>("--check") { Description = "Exit with code 1 if a goal is not met." };
+        var cold = new Option<bool>("--no-warm-up") { Description = "Skip the warm-up and measure from the first run." };
+        var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "the installed program whose start \"restart\" measures [default: this one]", HelpName = "FILE",
+            Description = "Installed executable whose startup the \"restart\" scenario measures. [default: this program]", HelpName = "FILE",
         };
         program.AcceptExistingOnly();
-        var list = new Option<bool>("--list") { Description = "says what there is, and measures nothing" };
-        var command = new Command("bench", "how fast it is on this machine, beside what the client library alone can do")
+        var list = new Option<bool>("--list") { Description = "List the scenarios without running them." };
+        var command = new Command("bench", "Measure performance on this machine, with the plain Kafka client as a baseline.")
         {
             names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program,
         };
@@ -79,7 +81,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         if (names.Length == 0) return scenarios;
         if (names.FirstOrDefault(name => scenarios.All(scenario => scenario.Name != name)) is { } unknown)
             throw new BadArgumentsException(
-                $"bench {unknown}: there is no such scenario; there are {string.Join(", ", scenarios.Select(scenario => scenario.Name))}");
+                $"Unknown scenario \"{unknown}\". Available scenarios: {string.Join(", ", scenarios.Select(scenario => scenario.Name))}.");
         return [.. scenarios.Where(scenario => names.Contains(scenario.Name))];
     }
 
@@ -104,7 +106,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             {
                 // What has been measured so far is still told.
                 failed = true;
-                progress.Report("stopped by a signal");
+                progress.Report("interrupted by a signal");
                 break;
             }
             catch (Exception wrong)
@@ -155,7 +157,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         {
             var text = argument.Tokens[0].Value;
             if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most) return number;
-            argument.AddError(string.Create(CultureInfo.InvariantCulture, $"{name} {text}: must be a whole number, {least} to {most}"));
+            argument.AddError(string.Create(CultureInfo.InvariantCulture, $"{name} {text}: must be an integer from {least} to {most}."));
             return null;
         },
     };

@@ -69,7 +69,7 @@ internal sealed class BenchFeed(KafkaClientOptions kafka, params IReadOnlyList<(
     public void Finish()
     {
         if (!producer.Flush(Limit) || refused is not null)
-            throw new BenchFailedException($"records could not be written: {refused ?? "the broker does not answer"}");
+            throw new BenchFailedException($"Cannot produce the records: {refused ?? "the broker does not respond"}");
     }
 
     public void Dispose()

@@ -49,7 +49,7 @@ internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<Wo
         var wrong = witnesses.Where(expected => applied.GetValueOrDefault(expected.Key) != expected.Value).ToList();
         return wrong.Count == 0
             ? ""
-            : $"{wrong.Count} partitions were not applied exactly once: of {wrong[0].Key} {applied.GetValueOrDefault(wrong[0].Key).Count} records "
-            + $"instead of {wrong[0].Value.Count}";
+            : $"{wrong.Count} partitions were not applied exactly once. For {wrong[0].Key}, {applied.GetValueOrDefault(wrong[0].Key).Count} records "
+            + $"were applied and {wrong[0].Value.Count} were expected.";
     }
 }

@@ -110,12 +110,13 @@ internal sealed partial class BenchNode : IAsyncDisposable
         while (last.Applied < log.Events)
         {
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
-            if (process.HasExited) throw new BenchFailedException($"the node has ended; it wrote last: {process.LastLine}");
+            if (process.HasExited) throw new BenchFailedException($"The node exited unexpectedly. Last output: {process.LastLine}");
             var look = await PollAsync(cancellation).ConfigureAwait(false) ?? last;
             if (look.Applied > last.Applied) quiet.Restart();
             if (quiet.Elapsed > StallTimeout)
                 throw new BenchFailedException(
-                    $"for {StallTimeout.TotalSeconds:0} s nothing was applied after {last.Applied} of {log.Events}; the node wrote last: {process.LastLine}");
+                    $"The node stalled for {StallTimeout.TotalSeconds:0} s after {last.Applied} of {log.Events} station events. "
+                        + $"Last output: {process.LastLine}");
             last = look;
             if (first.At != 0 && last.Fetched > 0 && last.Applied >= uncounted) continue;
             first = last;
@@ -137,7 +138,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
         while (Running(await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false)) != Shards)
         {
             if (waited.Elapsed > StallTimeout)
-                throw new BenchFailedException($"after {StallTimeout.TotalSeconds:0} s the node does not run all shards; it wrote last: {process.LastLine}");
+                throw new BenchFailedException($"The node did not start all shards within {StallTimeout.TotalSeconds:0} s. Last output: {process.LastLine}");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
@@ -149,8 +150,9 @@ internal sealed partial class BenchNode : IAsyncDisposable
         if (log.Difference(marks) is { Length: > 0 } difference) throw new BenchFailedException(difference);
         var counters = await GetAsync("counters?scope=node", cancellation).ConfigureAwait(false);
         if (counters!["dead_letters"]!.AsObject().Count > 0)
-            throw new BenchFailedException($"records were refused: {counters["dead_letters"]!.ToJsonString()}");
-        if ((long)counters["missing_records"]! > 0) throw new BenchFailedException($"{counters["missing_records"]} records were missing on the way to a shard");
+            throw new BenchFailedException($"The node wrote dead letters: {counters["dead_letters"]!.ToJsonString()}");
+        if ((long)counters["missing_records"]! > 0)
+            throw new BenchFailedException($"{counters["missing_records"]} records were lost before reaching their shard.");
     }
 
     /// <summary>Waits until the node has sent exactly this many uploads. Fails if it sends more.</summary>
@@ -160,7 +162,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
         for (var made = -1L; made != uploads;)
         {
             made = (await PollAsync(cancellation).ConfigureAwait(false))?.Uploads ?? made;
-            if (made > uploads || waited.Elapsed > StallTimeout) throw new BenchFailedException($"{made} uploads were made instead of {uploads}");
+            if (made > uploads || waited.Elapsed > StallTimeout) throw new BenchFailedException($"Expected {uploads} uploads, but the node produced {made}.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }

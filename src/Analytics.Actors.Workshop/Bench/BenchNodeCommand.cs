@@ -18,7 +18,7 @@ internal static class BenchNodeCommand
     {
         // It always does; that it is said keeps Ctrl-C from it, as from every process that another one ends.
         var input = new Option<bool>(SelfLauncher.UntilInputEnds);
-        var command = new Command(Name, "nodes under test, one after the other") { input };
+        var command = new Command(Name, "Run benchmark nodes one after another in this process.") { input };
         command.Hidden = true;
         command.SetAction((_, cancellation) => RunAsync(
             Console.In, Console.Out, (file, until) =>

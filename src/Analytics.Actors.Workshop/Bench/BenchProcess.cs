@@ -57,7 +57,7 @@ internal sealed class BenchProcess : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw new BenchFailedException($"analytics {command} did not answer within {limit.TotalSeconds:0} s; it wrote last: {lastLine}");
+            throw new BenchFailedException($"\"analytics {command}\" did not respond within {limit.TotalSeconds:0} s. Last output: {lastLine}");
         }
     }
 
@@ -127,7 +127,7 @@ internal sealed class BenchProcess : IAsyncDisposable
     {
         lock (gate)
         {
-            foreach (var (_, found) in waiting) found.TrySetException(new BenchFailedException($"analytics {command} has ended; it wrote last: {lastLine}"));
+            foreach (var (_, found) in waiting) found.TrySetException(new BenchFailedException($"\"analytics {command}\" exited. Last output: {lastLine}"));
             waiting.Clear();
         }
     }

@@ -15,7 +15,7 @@ internal sealed class CheckpointsScenario : IBenchScenario
 
     public string Name => "checkpoints";
 
-    public string Description => "what a record costs at 20,000 records/s with checkpoints, by how many stations there are";
+    public string Description => "CPU time per record at 20,000 records/s with checkpoints, by station count.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -30,7 +30,7 @@ internal sealed class CheckpointsScenario : IBenchScenario
                 var (cost, bytes, checkpoints) = await RunAsync(node, size, options, progress, cancellation).ConfigureAwait(false);
                 progress.Report(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{Runs.Label(run, options)}, {size:#,0} stations: {cost:0.0} us of processor time a record, {checkpoints} checkpoints, "
+                    $"{Runs.Label(run, options)}, {size:#,0} stations: {cost:0.0} us of CPU time per record, {checkpoints} checkpoints, "
                     + $"{bytes / 1e6:#,0} MB"));
                 if (run == 0) continue;
                 costs[size].Add(cost);
@@ -76,7 +76,7 @@ internal sealed class CheckpointsScenario : IBenchScenario
         var bytes = node.Process.ResidentBytes();
         await node.StopAsync(cancellation).ConfigureAwait(false);
         if (first is not { } from || last is not { } to || to.Applied == from.Applied)
-            throw new BenchFailedException("the node did not answer while it was fed");
+            throw new BenchFailedException("The node reported no progress while records were being produced.");
         return ((to.ProcessorSeconds - from.ProcessorSeconds) * 1e6 / (to.Applied - from.Applied), bytes, to.Checkpoints - from.Checkpoints);
     }
 }

@@ -22,14 +22,14 @@ internal sealed class IdleScenario : IBenchScenario
 
     public string Name => "idle";
 
-    public string Description => "processor time and memory of a node with 100,000 passivated stations and nothing to do";
+    public string Description => "CPU and memory use of an idle node with 100,000 passivated stations.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var stations = options.Stations ?? DefaultStations;
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         var workload = new FreshWorkload(new ScaleWorkload(stations));
-        progress.Report($"{stations:#,0} stations are read and stored");
+        progress.Report($"loading and checkpointing {stations:#,0} stations");
         var log = await broker.WriteAsync(workload, stations, cancellation).ConfigureAwait(false);
         await using var node = new BenchNode();
         await node.StartAsync(broker, workload.Pipeline(keyed: true), cancellation, Settings(broker)).ConfigureAwait(false);
@@ -73,7 +73,8 @@ internal sealed class IdleScenario : IBenchScenario
         var waited = Stopwatch.StartNew();
         for (var (counted, running) = (0L, 0); counted < stations || running < node.Shards;)
         {
-            if (waited.Elapsed > StartTimeout) throw new BenchFailedException($"the node runs {running} shards with {counted} of {stations} stations");
+            if (waited.Elapsed > StartTimeout)
+                throw new BenchFailedException($"The node did not start in time. It has {running} running shards and {counted} of {stations} stations.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
             if (await node.GetAsync("shards?scope=node", cancellation).ConfigureAwait(false) is not JsonArray shards) continue;
             var own = shards.Where(shard => (string?)shard!["phase"] == "running").ToList();

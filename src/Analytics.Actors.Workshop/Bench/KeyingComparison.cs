@@ -29,8 +29,8 @@ internal sealed class KeyingComparison
                 () => broker.Raw.ConsumeProduceConsume(log.Partitions, hop, key => broker.PartitionOf(key), records, cancellation)).ConfigureAwait(false);
             var routed = await read(pipeline(false)).ConfigureAwait(false);
             progress.Report(string.Create(CultureInfo.InvariantCulture,
-                $"{Runs.Label(run, options)}: raw {Runs.Rate(raw):#,0}/s, keyed {Runs.Rate(ours):#,0}/s after {ours.StartSeconds:0.0} s; "
-                + $"raw hop {Runs.Rate(rawHop):#,0}/s, not keyed {Runs.Rate(routed):#,0}/s after {routed.StartSeconds:0.0} s"));
+                $"{Runs.Label(run, options)}: baseline {Runs.Rate(raw):#,0}/s, keyed {Runs.Rate(ours):#,0}/s (startup {ours.StartSeconds:0.0} s); "
+                + $"repartitioning baseline {Runs.Rate(rawHop):#,0}/s, not keyed {Runs.Rate(routed):#,0}/s (startup {routed.StartSeconds:0.0} s)"));
             if (run == 0) continue;
             both.consume.Add(raw);
             both.keyed.Add(ours);

@@ -29,7 +29,7 @@ internal sealed class LatencyScenario : IBenchScenario
 
     public string Name => "latency";
 
-    public string Description => "uploads a second and their processor time; from a record to its upload";
+    public string Description => "Upload throughput, CPU time per upload, and latency from record to upload.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -42,9 +42,9 @@ internal sealed class LatencyScenario : IBenchScenario
                 var one = await RunAsync(node, isKeyed, options, progress, cancellation).ConfigureAwait(false);
                 progress.Report(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{Runs.Label(run, options)}, {variant}: at most {one.Maximum:#,0} uploads/s, {one.Microseconds:0.0} us each; at {one.PerSecond:#,0}/s "
+                    $"{Runs.Label(run, options)}, {variant}: maximum {one.Maximum:#,0} uploads/s, {one.Microseconds:0.0} us each; at {one.PerSecond:#,0}/s "
                     + $"{string.Join(", ", Quantiles.Select(quantile => $"{quantile.Name} {one.Ours[quantile.Name]:0.0} ms"))}; "
-                    + $"raw p99 {one.Raw["p99"]:0.0} ms"));
+                    + $"baseline p99 {one.Raw["p99"]:0.0} ms"));
                 if (run > 0) runs.Add((variant, one));
             }
         }
@@ -104,7 +104,7 @@ internal sealed class LatencyScenario : IBenchScenario
         await node.CheckAsync(log, cancellation).ConfigureAwait(false);
         var repeated = arrivals.Repeated;
         if (repeated > 0 || arrivals.Count != number)
-            throw new BenchFailedException($"{number} records made {arrivals.Count} uploads, {repeated} of them repeated");
+            throw new BenchFailedException($"{number} records resulted in {arrivals.Count} uploads, with {repeated} duplicates.");
         await node.StopAsync(cancellation).ConfigureAwait(false);
         ours.AddRange(arrivals.Milliseconds());
         raw.AddRange(await RawAsync(broker, workload, perSecond, seconds, cancellation).ConfigureAwait(false));
@@ -271,7 +271,7 @@ internal sealed class LatencyScenario : IBenchScenario
             var waited = Stopwatch.StartNew();
             while (Count < count)
             {
-                if (waited.Elapsed > limit) throw new BenchFailedException($"{Count} of {count} records have arrived after {limit.TotalSeconds:0} s");
+                if (waited.Elapsed > limit) throw new BenchFailedException($"Only {Count} of {count} records arrived within {limit.TotalSeconds:0} s.");
                 await Task.Delay(20, cancellation).ConfigureAwait(false);
             }
         }

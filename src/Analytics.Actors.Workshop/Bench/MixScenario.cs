@@ -14,7 +14,7 @@ internal sealed class MixScenario : IBenchScenario
 
     public string Name => "mix";
 
-    public string Description => "what stations send, keyed by station and not, against the client library alone";
+    public string Description => "Throughput of the mixed workload, keyed and unkeyed, compared with the plain Kafka client.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -25,7 +25,7 @@ internal sealed class MixScenario : IBenchScenario
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         var pace = new MixWorkload(stations, new WorkloadOptions { StartMs = 0 });
         var workload = new MixWorkload(stations, new WorkloadOptions { StartMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - pace.TimeOf(records) });
-        progress.Report($"writing {records:#,0} records of {stations:#,0} stations");
+        progress.Report($"producing {records:#,0} records for {stations:#,0} stations");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);
         await using var node = new BenchNode();
         var both = await KeyingComparison.MeasureAsync(

@@ -15,7 +15,7 @@ internal sealed class PushesScenario : IBenchScenario
 
     public string Name => "pushes";
 
-    public string Description => "hourly pushes of 70 KB, keyed and not, each with an input and an upload";
+    public string Description => "Throughput of hourly pushes of 70 KB, keyed and unkeyed, each with a module input and an upload.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -24,7 +24,7 @@ internal sealed class PushesScenario : IBenchScenario
         var uncounted = records / 5;
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         var workload = new Pushes(stations, records);
-        progress.Report($"writing {records:#,0} pushes of {stations:#,0} stations");
+        progress.Report($"producing {records:#,0} pushes for {stations:#,0} stations");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);
         await broker.AddOutputAsync(GridReader.ModuleName, cancellation).ConfigureAwait(false);
         await using var node = new BenchNode();

@@ -21,7 +21,7 @@ internal sealed class PythonScenario : IBenchScenario
 
     public string Name => "python";
 
-    public string Description => "calls of an empty Python function, beside one in C#";
+    public string Description => "Calls to an empty Python function, compared with the same function in C#.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -33,7 +33,7 @@ internal sealed class PythonScenario : IBenchScenario
             var records = options.Records ?? DefaultRecords;
             var workload = new Inputs(options.Stations ?? DefaultStations);
             await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
-            progress.Report($"writing {records:#,0} records");
+            progress.Report($"producing {records:#,0} records");
             var log = await broker.WriteAsync(new FreshWorkload(workload), records, cancellation).ConfigureAwait(false);
             await broker.AddOutputAsync(Echo.ModuleName, cancellation).ConfigureAwait(false);
             await using var node = new BenchNode();
@@ -75,7 +75,7 @@ internal sealed class PythonScenario : IBenchScenario
         for (var waited = Stopwatch.StartNew(); last.Uploads < log.Records;)
         {
             if (waited.Elapsed > TimeSpan.FromMinutes(2))
-                throw new BenchFailedException($"{last.Uploads} of {log.Records} calls had a result after {waited.Elapsed.TotalSeconds:0} s");
+                throw new BenchFailedException($"Only {last.Uploads} of {log.Records} calls returned a result within {waited.Elapsed.TotalSeconds:0} s.");
             await Task.Delay(20, cancellation).ConfigureAwait(false);
             last = await node.PollAsync(cancellation).ConfigureAwait(false) ?? last;
             if (first.Uploads < log.Records / 5) first = last;

@@ -101,7 +101,8 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
 
         var outcome = meter.Stop(records);
         if (refused is not null || delivered != records)
-            throw new InvalidOperationException($"{records} records were sent on and {delivered} reported; the last error: {refused ?? "none"}");
+            throw new InvalidOperationException($"The baseline forwarded {records} records and got {delivered} delivery reports. "
+                + $"Last error: {refused ?? "none"}");
         return outcome;
     }
 
@@ -115,7 +116,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
         {
             var ends = consumer.QueryWatermarkOffsets(partition.ToClient(), MaxWait);
             if (ends.Low.Value > 0)
-                throw new InvalidOperationException($"the broker has forgotten the first {ends.Low.Value} records of {partition}: fewer records fit");
+                throw new InvalidOperationException($"The broker has discarded the first {ends.Low.Value} records of {partition}. Use a lower --records.");
             count += ends.High.Value;
         }
 
@@ -181,7 +182,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
             if (consumer.Consume(1_000) is { } record) return record;
             cancellation.ThrowIfCancellationRequested();
             if (++silent > MaxWait.TotalSeconds)
-                throw new InvalidOperationException($"after {count} of {records} records the raw loop received none for {silent} s");
+                throw new InvalidOperationException($"The baseline consumer stalled for {silent} s after {count} of {records} records.");
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class RestartScenario : IBenchScenario
 
     public string Name => "restart";
 
-    public string Description => "from the start of a killed node to its first record, by how many stations there are";
+    public string Description => "Time from restarting a killed node to its first applied record, by station count.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -99,7 +99,7 @@ internal sealed class RestartScenario : IBenchScenario
             if (await node.PollAsync(cancellation).ConfigureAwait(false) is { } look && isEnough(look.Applied)) return time.Elapsed.TotalSeconds;
             if (time.Elapsed > StartTimeout)
                 throw new BenchFailedException(
-                    $"{StartTimeout.TotalSeconds:0} s after its start the node has not applied what waits for it; it wrote last: {node.Process.LastLine}");
+                    $"The node did not apply the waiting records within {StartTimeout.TotalSeconds:0} s of starting. Last output: {node.Process.LastLine}");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }

@@ -16,7 +16,7 @@ internal sealed class ShuffleScenario : IBenchScenario
 
     public string Name => "shuffle";
 
-    public string Description => "ShuffleBench: 1,024-byte records, a fifth of them for one of 1,000,000 consumers";
+    public string Description => "ShuffleBench: 1,024-byte records, of which 20% match one of 1,000,000 consumers.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -24,7 +24,7 @@ internal sealed class ShuffleScenario : IBenchScenario
         var stations = options.Stations ?? DefaultStations;
         var workload = new Registered(stations, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (records / 100));
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
-        progress.Report($"writing {records:#,0} records behind {stations:#,0} consumers");
+        progress.Report($"producing {records:#,0} records for {stations:#,0} consumers");
         var log = await broker.WriteAsync(
             workload, stations + records, cancellation, number => number < stations || (number - stations) % RecordsPerEvent == 0).ConfigureAwait(false);
         await broker.AddOutputAsync(ShuffleWorkload.Module, cancellation).ConfigureAwait(false);
@@ -40,7 +40,7 @@ internal sealed class ShuffleScenario : IBenchScenario
                 node, broker, workload.Pipeline(keyed: true), log, cancellation, stations, outputs, BenchNode.HighStationLimit()).ConfigureAwait(false);
             progress.Report(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Runs.Label(run, options)}: raw {Runs.Rate(raw):#,0}/s, node {Rate(outcome):#,0}/s, {outcome.ResidentBytes / 1e6:#,0} MB"));
+                $"{Runs.Label(run, options)}: baseline {Runs.Rate(raw):#,0}/s, node {Rate(outcome):#,0}/s, {outcome.ResidentBytes / 1e6:#,0} MB"));
             if (run == 0) continue;
             raws.Add(raw);
             ours.Add(outcome);

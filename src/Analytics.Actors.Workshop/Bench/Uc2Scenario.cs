@@ -14,7 +14,7 @@ internal sealed class Uc2Scenario : IBenchScenario
 
     public string Name => "uc2";
 
-    public string Description => "Theodolite's UC2: six statistics of each sensor's minute";
+    public string Description => "Theodolite UC2: six statistics per sensor over one-minute tumbling windows.";
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -23,7 +23,7 @@ internal sealed class Uc2Scenario : IBenchScenario
         var startMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (records * 1_000L / stations);
         var workload = new Uc2Workload(stations, new WorkloadOptions { StartMs = startMs });
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
-        progress.Report($"writing {records:#,0} records of {stations:#,0} sensors");
+        progress.Report($"producing {records:#,0} records for {stations:#,0} sensors");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);
         await broker.AddOutputAsync(Uc2Workload.Module, cancellation).ConfigureAwait(false);
         // The minute that a sensor's last value falls into is not over.
@@ -38,7 +38,7 @@ internal sealed class Uc2Scenario : IBenchScenario
             var outcome = await Runs.NodeAsync(node, broker, workload.Pipeline(keyed: true), log, cancellation, uploads: minutes).ConfigureAwait(false);
             progress.Report(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{Runs.Label(run, options)}: raw {Runs.Rate(raw):#,0}/s, node {Runs.Rate(outcome):#,0}/s, {minutes:#,0} results"));
+                $"{Runs.Label(run, options)}: baseline {Runs.Rate(raw):#,0}/s, node {Runs.Rate(outcome):#,0}/s, {minutes:#,0} results"));
             if (run <= 0) continue;
             raws.Add(raw);
             ours.Add(outcome);

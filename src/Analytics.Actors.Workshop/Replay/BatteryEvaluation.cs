@@ -37,8 +37,8 @@ internal static class BatteryEvaluation
         static double[] Figures(double without, double saving, double perfect) => [without - saving, saving, saving / perfect];
         return new StudyTable(
             ModuleName, $"""
-                what {stations.Length} stations pay and save with a plan each hour {data.TestTime}.
-                part: of what could be saved at most
+                Total cost and saving of {stations.Length} stations with hourly planning {data.TestTime}.
+                part: the fraction of the maximum possible saving, which requires perfect knowledge of the load.
                 """,
             ["cost", "saving", "part"],
             [

@@ -26,7 +26,7 @@ internal sealed partial class CsvTable
     public CsvTable(string directory, string file)
     {
         path = Path.Combine(directory, file);
-        if (!File.Exists(path)) throw new BadArgumentsException($"{path}: missing; --data must name the directory that holds it");
+        if (!File.Exists(path)) throw new BadArgumentsException($"{path} was not found. Set --data to the directory that contains this file.");
         try
         {
             using var bytes = File.OpenRead(path);
@@ -35,11 +35,11 @@ internal sealed partial class CsvTable
         }
         catch (NotReadableException wrong)
         {
-            throw new BadArgumentsException($"{path} {wrong.Location}: {wrong.Message}; save it as UTF-8");
+            throw new BadArgumentsException($"Cannot decode {path} ({wrong.Location}). Save the file as UTF-8. Cause: {wrong.Message}");
         }
         catch (InvalidDataException)
         {
-            throw new BadArgumentsException($"{path}: is not gzipped, though its name says so; rename it, or compress it with gzip");
+            throw new BadArgumentsException($"{path} has a gzip extension but is not a gzip file. Rename it or compress it with gzip.");
         }
 
         var header = text.AsSpan().TrimStart(Blank);
@@ -50,7 +50,7 @@ internal sealed partial class CsvTable
             // A quotation mark in the middle of a value is one.
             BadDataFound = null,
         };
-        Header = Records().FirstOrDefault().Values ?? throw new BadArgumentsException($"{path}: empty; a header line was expected");
+        Header = Records().FirstOrDefault().Values ?? throw new BadArgumentsException($"{path} is empty. Expected a header line.");
         for (var index = 0; index < Header.Count; index++) columns[Header[index]] = index;
     }
 
@@ -58,7 +58,7 @@ internal sealed partial class CsvTable
 
     public int Column(string name) => columns.TryGetValue(name, out var index)
         ? index
-        : throw new BadArgumentsException($"{path}: has no column \"{name}\"; it has {string.Join(", ", Header)}");
+        : throw new BadArgumentsException($"{path} has no column \"{name}\". Available columns: {string.Join(", ", Header)}.");
 
     /// <summary>All lines after the header, one at a time.</summary>
     public IEnumerable<string[]> Rows()
@@ -66,7 +66,7 @@ internal sealed partial class CsvTable
         foreach (var (line, values) in Records().Skip(1))
         {
             if (values.Length != Header.Count)
-                throw new BadArgumentsException($"{path}: line {line} has {values.Length} values, the header {Header.Count}");
+                throw new BadArgumentsException($"{path}: line {line} has {values.Length} values, but the header has {Header.Count}.");
             // Joined files bring their header again.
             if (values[0] != Header[0] || !values.SequenceEqual(Header)) yield return values;
         }
@@ -78,11 +78,11 @@ internal sealed partial class CsvTable
             text.Length > 19 ? text[..19] : text, ["yyyy-MM-dd HH:mm:ss", "yyyy/MM/dd HH:mm:ss", "yyyy-MM-dd HH:mm"],
             CultureInfo.InvariantCulture, DateTimeStyles.None, out var time)
             ? time
-            : throw new BadArgumentsException($"{path}: \"{text}\" is no time; yyyy-MM-dd HH:mm:ss was expected");
+            : throw new BadArgumentsException($"{path}: \"{text}\" is not a valid time. Expected yyyy-MM-dd HH:mm:ss.");
 
     /// <summary>The text itself, where it may stand in JSON as a number.</summary>
     public string Number(string text) =>
-        JsonNumber().IsMatch(text) ? text : throw new BadArgumentsException($"{path}: \"{text}\" is no number");
+        JsonNumber().IsMatch(text) ? text : throw new BadArgumentsException($"{path}: \"{text}\" is not a number.");
 
     [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?\z")]
     private static partial Regex JsonNumber();

@@ -40,9 +40,9 @@ internal static class CustomerEvaluation
         var judged = errors.Where(station => station.Values.Count > 0).ToList();
         return new StudyTable(
             ModuleName, $"""
-                the next month's sessions at {judged.Count} stations.
-                error: how many are forecast wrongly, over those that came, in the mean of the tables by hour, length and energy.
-                closer: the part of the stations where it is smaller than with the last month repeated
+                Forecast of the next month's charging sessions at {judged.Count} stations.
+                error: wrongly forecast sessions divided by actual sessions, averaged over the tables by start hour, duration and energy.
+                closer: the fraction of stations with a lower error than "last month repeated".
                 """,
             ["error", "closer"],
             [.. Methods.Select((method, index) => new StudyRow(

@@ -38,7 +38,7 @@ internal static class DayPage
         page.Append(CultureInfo.InvariantCulture, $"<title>{Text(title)}</title><h1>{Text(title)}</h1>");
         foreach (var paragraph in says) page.Append(CultureInfo.InvariantCulture, $"<p>{Text(paragraph)}</p>");
         foreach (var (name, lines) in charts) Chart(page, name, lines, from);
-        page.Append("<details><summary>The numbers</summary><table><tr><th>");
+        page.Append("<details><summary>Data table</summary><table><tr><th>");
         var all = charts.SelectMany(chart => chart.Lines.Select(line => (Name: $"{chart.Title}: {line.Name}", line.Values))).ToList();
         foreach (var line in all) page.Append(CultureInfo.InvariantCulture, $"<th>{Text(line.Name)}");
         for (var hour = from; hour < from.AddHours(Hours); hour = hour.AddHours(1))

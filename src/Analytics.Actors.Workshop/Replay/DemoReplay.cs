@@ -16,7 +16,7 @@ internal static class DemoReplay
     /// <summary>The records, their whole span over the demo's duration.</summary>
     public static IEnumerable<DueRecord> Read(string directory, TimeSpan duration, LocalClock timeZone)
     {
-        if (!Directory.Exists(directory)) throw new BadArgumentsException($"--data {directory}: there is no such directory");
+        if (!Directory.Exists(directory)) throw new BadArgumentsException($"--data {directory}: the directory does not exist.");
         var options = Options(duration, timeZone, DateTime.UtcNow);
         // A file that is missing shows now, not after the node has started.
         var firstMs = ReplayData.Read(directory, options).First().TimestampMs;

@@ -13,14 +13,20 @@ internal static class EvaluateCommand
 {
     public static Command Command()
     {
-        var data = new Option<string>("--data") { Description = "the directory with the data", Required = true, HelpName = "DIR" };
-        var stations = new Option<bool>("--stations") { Description = "a line for each station" };
-        var json = new Option<bool>("--json") { Description = "as JSON" };
-        var module = new Option<string?>("--module") { Description = $"only one of {string.Join(", ", Study.All.Select(study => study.Module))}" };
+        var data = new Option<string>("--data") { Description = "Directory that contains the data sets.", Required = true, HelpName = "DIR" };
+        var stations = new Option<bool>("--stations") { Description = "Also print the results for each station." };
+        var json = new Option<bool>("--json") { Description = "Print the results as JSON." };
+        var module = new Option<string?>("--module")
+        {
+            Description = $"Evaluate only this module: {string.Join(", ", Study.All.Select(study => study.Module))}.",
+        };
         module.AcceptOnlyFromAmong([.. Study.All.Select(study => study.Module)]);
-        var page = new Option<string>("--page") { Description = "only a page that shows what they say of one station's day, side by side", HelpName = "FILE" };
+        var page = new Option<string>("--page")
+        {
+            Description = "Instead of evaluating, write an HTML page that charts the module results for one station and day.", HelpName = "FILE",
+        };
         var pipeline = CommandRoot.PipelineOption();
-        const string Says = "how good the shipped modules are on published measurements, beside simple ways to do the same";
+        const string Says = "Evaluate the shipped modules against simple baselines on published data sets.";
         var command = new Command("evaluate", Says) { data, module, stations, json, page, pipeline };
         command.SetAction(async (parse, cancellation) =>
         {

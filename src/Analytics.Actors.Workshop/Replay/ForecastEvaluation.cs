@@ -24,9 +24,9 @@ internal static class ForecastEvaluation
         var stations = data.Stations.Select((_, station) => Evaluate(data, station)).ToList();
         return new StudyTable(
             LoadPrediction.ModuleName, $"""
-                {stations.Count} stations, {hours} hours {data.TestTime}; 24 hours ahead at each midnight.
-                mae: mean absolute error in kWh; wape: absolute errors over load; both in the mean of the stations.
-                bias: energy forecast over energy that came, less 1
+                24-hour forecasts made at each midnight for {stations.Count} stations, over {hours} hours {data.TestTime}.
+                mae: mean absolute error in kWh. wape: total absolute error divided by total load. Both are averaged over the stations.
+                bias: forecast energy divided by actual energy, minus 1.
                 """,
             ["mae", "wape", "bias"],
             [.. Methods.Select((name, method) => new StudyRow(

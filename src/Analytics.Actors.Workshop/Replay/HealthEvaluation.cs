@@ -93,11 +93,11 @@ internal static class HealthEvaluation
 
         return new StudyTable(
             ModuleName, $"""
-                wear planted into real sessions of {stations.Sum(station => station.Guns.Count)} guns, {gunDays / 30:0} months of a gun in all.
-                alarms: false ones of 100 guns in a month.
-                lost: the part found of guns that lose so much of their power within a week, until {DaysToFind} days after it. The median of those that lose
-                {Losses[1]:0%} is found {daysToFind[1]:0.0} days after the week's beginning.
-                fail: the part found of guns with errors in so many of their sessions, within {DaysToFind} days
+                Wear injected into real sessions of {stations.Sum(station => station.Guns.Count)} guns, {gunDays / 30:0} gun-months in total.
+                alarms: false alarms per 100 guns per month.
+                lost: detection rate for guns that lose this share of their power over one week, within {DaysToFind} days after that week.
+                For a loss of {Losses[1]:0%}, the median time to detection is {daysToFind[1]:0.0} days from the start of the week.
+                fail: detection rate within {DaysToFind} days for guns with errors in this share of their sessions.
                 """,
             ["alarms", .. Losses.Select(loss => $"{loss:0%} lost"), .. Failures.Select(part => $"{part:0%} fail")],
             [.. Methods.Select((method, index) => new StudyRow(method, [alarms[index] / gunDays * 3000, .. found[index]]))], []);

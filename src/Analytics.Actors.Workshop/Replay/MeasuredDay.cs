@@ -27,7 +27,8 @@ internal static class MeasuredDay
     {
         var data = MelbourneLoad.Read(directory, [Station]);
         var now = data.Times.ToList().IndexOf(Now);
-        if (now < MelbourneLoad.WindowHours) throw new BadArgumentsException($"{directory}: does not hold the week before {Now:yyyy-MM-dd HH:mm}");
+        if (now < MelbourneLoad.WindowHours)
+            throw new BadArgumentsException($"The data in {directory} does not include the week before {Now:yyyy-MM-dd HH:mm}.");
         var sun = SolarEvaluation.Read(directory)["florida"];
         var clock = InputFiles.Pipeline(pipelineFile).TimeZone;
         var records = Records(data, now, sun).Select((record, at) => Line(record.Topic, record.Value, at, clock)).ToList();
@@ -38,30 +39,30 @@ internal static class MeasuredDay
         JsonElement ResultOf(string module) =>
             run.UploadsOf(module).Where(upload => upload.GetProperty("batch_id").GetString() == batch).Select(upload => upload.GetProperty("stations")[0])
                 .Cast<JsonElement?>().FirstOrDefault()
-            ?? throw new BadArgumentsException($"{module} gave no result for {batch}; {pipelineFile} must have it enabled");
+            ?? throw new BadArgumentsException($"Module {module} returned no result for batch {batch}. Check that it is enabled in {pipelineFile}.");
         var (load, solar) = (ResultOf(LoadPrediction.ModuleName), ResultOf(SolarEvaluation.ModuleName));
         var (plan, price) = (ResultOf(BatteryEvaluation.ModuleName), ResultOf(PriceEvaluation.ModuleName));
         var hours = Enumerable.Range(0, 24).Select(hour => Now.AddHours(hour)).ToList();
         return DayPage.Write(
-            $"One station, {Now:d MMMM yyyy}, {Now:HH:mm}: the next day",
+            $"Day-ahead results for one station, {Now:d MMMM yyyy}, {Now:HH:mm}",
             [
-                $"What four modules make of one record, {batch}. Their results have its batch_id; by it they are put side by side here.",
+                $"This page shows the results of four modules for one record, {batch}. The results are joined on their batch_id.",
                 string.Create(CultureInfo.InvariantCulture,
-                    $"The day's electricity would cost {plan.GetProperty("costWithoutBattery").GetDouble():0.00}; the battery's plan is expected to save ")
-                    + string.Create(CultureInfo.InvariantCulture, $"{plan.GetProperty("saving").GetDouble():0.00} of it."),
-                "The load was measured in Melbourne (CHARGED, Guo et al. 2025), the solar power at a plant in Florida (PVDAQ system 1403), times ten. "
-                    + "Tariff and battery are assumed.",
+                    $"Without the battery, the day's electricity would cost {plan.GetProperty("costWithoutBattery").GetDouble():0.00}. ")
+                    + string.Create(CultureInfo.InvariantCulture, $"The battery plan is expected to save {plan.GetProperty("saving").GetDouble():0.00}."),
+                "The load was measured in Melbourne (CHARGED, Guo et al. 2025). The solar power was measured at a plant in Florida (PVDAQ system 1403) "
+                    + "and multiplied by ten. The tariff and the battery are assumptions.",
             ],
             Now,
             [
                 ("Solar power, kW", [DayPage.Line("forecast", solar, "pvForecast", "pvForecastTime"),
-                    new("what came", hours.Where(hour => sun.GetValueOrDefault(InFlorida(hour))?.Power is not null)
+                    new("actual", hours.Where(hour => sun.GetValueOrDefault(InFlorida(hour))?.Power is not null)
                         .ToDictionary(hour => hour, hour => Plants * sun[InFlorida(hour)].Power!.Value))]),
                 ("Load, kW", [DayPage.Line("forecast", load, "loadForecast", "forecastTime"),
-                    new("what came", hours.Select((hour, at) => (hour, at)).ToDictionary(hour => hour.hour, hour => data.Load[0][now + hour.at]))]),
-                ("Battery, kW", [DayPage.Line("gives (above 0) or charges", plan, "batteryPowerKw", "planTime"),
-                    DayPage.Line("the grid gives", plan, "gridPowerKw", "planTime")]),
-                ("Price of a kWh", [DayPage.Line("service fee", price, "serviceFee", "feeTime"),
+                    new("actual", hours.Select((hour, at) => (hour, at)).ToDictionary(hour => hour.hour, hour => data.Load[0][now + hour.at]))]),
+                ("Battery, kW", [DayPage.Line("discharge (+) or charge (-)", plan, "batteryPowerKw", "planTime"),
+                    DayPage.Line("grid power", plan, "gridPowerKw", "planTime")]),
+                ("Price per kWh", [DayPage.Line("service fee", price, "serviceFee", "feeTime"),
                     DayPage.Line("electricity", price, "electricityFee", "feeTime")]),
             ]);
     }

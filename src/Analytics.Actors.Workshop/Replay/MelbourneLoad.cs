@@ -36,7 +36,8 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
         }
 
         if (times.Count < (WindowHours + AnalogDayMedian.Horizon) * 5)
-            throw new BadArgumentsException($"{directory}: {times.Count} hours are too few; the last 20 % must hold a day with a week before it");
+            throw new BadArgumentsException(
+                $"The data in {directory} covers only {times.Count} hours. The last 20% of the data must cover at least one week plus one day.");
         return new MelbourneLoad(ids, times, [.. load.Select(values => values.ToArray())]);
     }
 

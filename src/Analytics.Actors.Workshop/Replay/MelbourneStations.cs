@@ -37,7 +37,7 @@ internal static class MelbourneStations
         return [.. ids.Select(station =>
         {
             if (!rows.TryGetValue(station, out var row))
-                throw new BadArgumentsException($"{Path.Combine(directory, "charged_mel_stations.csv")}: has no station \"{station}\"");
+                throw new BadArgumentsException($"Station \"{station}\" was not found in {Path.Combine(directory, "charged_mel_stations.csv")}.");
             // Sums of parts of an hour end a little above a whole number: that is not one gun more.
             var guns = (int)Math.Ceiling(plugs[station] - 1e-9);
             var perGun = decimal.Parse(table.Number(row[averagePower]), NumberStyles.Float, CultureInfo.InvariantCulture);

@@ -55,7 +55,7 @@ internal static class PriceEvaluation
         var sums = Enumerable.Range(0, Simple.Length + 1)
             .Select(way => Enumerable.Range(0, Elasticities.Length * 2).Select(column => stations.Sum(station => station[way][column])).ToArray()).ToList();
         return new StudyTable(
-            ModuleName, "service fees earned, and the days' largest loads, beside a flat fee; by the elasticity of the drivers' demand",
+            ModuleName, "Service fee revenue (fees) and daily peak load (peak) relative to a flat fee, by price elasticity of demand.",
             [.. Elasticities.SelectMany(elasticity => new[] { Column("fees", elasticity), Column("peak", elasticity) })],
             [.. sums.Select((figures, way) => new StudyRow(way == 0 ? ModuleName : Simple[way - 1].Name, Relative(figures, sums[^1])))],
             [.. data.Stations.Zip(stations, (id, figures) => new StudyRow(ModuleName, Relative(figures[0], figures[^1]), id))]);

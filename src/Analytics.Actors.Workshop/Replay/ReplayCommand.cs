@@ -33,15 +33,18 @@ internal static class ReplayCommand
 
     public static Command Command()
     {
-        var data = new Option<string>("--data") { Description = "the directory with the data", Required = true, HelpName = "DIR" };
+        var data = new Option<string>("--data") { Description = "Directory that contains the data sets.", Required = true, HelpName = "DIR" };
         var speed = new Option<double>("--speed")
         {
-            Description = "event time over real time: 3600 is an hour a second; 0: as fast as it goes", DefaultValueFactory = _ => 3600,
+            Description = "Ratio of event time to real time. 3600 replays one hour per second; 0 replays at maximum speed.", DefaultValueFactory = _ => 3600,
         };
-        var hours = new Option<int>("--push-hours") { Description = "hours between two pushes of the last 168; must divide 24", DefaultValueFactory = _ => 1 };
-        var days = new Option<int?>("--days") { Description = "only the first so many days" };
-        var shift = new Option<bool>("--to-now") { Description = "move all times by whole weeks, so that the data ends now" };
-        var command = new Command("replay", "real data into Kafka, at a chosen speed") { data, speed, hours, days, shift };
+        var hours = new Option<int>("--push-hours")
+        {
+            Description = "Interval in hours between pushes of the last 168 hours of data. Must be a divisor of 24.", DefaultValueFactory = _ => 1,
+        };
+        var days = new Option<int?>("--days") { Description = "Number of days to replay from the start of the data. [default: all]" };
+        var shift = new Option<bool>("--to-now") { Description = "Shift all times by whole weeks so that the data ends at the current time." };
+        var command = new Command("replay", "Replay published charging data into Kafka at a chosen speed.") { data, speed, hours, days, shift };
         var platform = new KafkaTarget.Options(command);
         command.SetAction((parse, cancellation) => RunAsync(
             new ReplayRequest(
@@ -54,10 +57,10 @@ internal static class ReplayCommand
     private static async Task<int> RunAsync(
         ReplayRequest request, Func<Task<KafkaTarget>> find, TextWriter output, TextWriter error, CancellationToken cancellation)
     {
-        if (!Directory.Exists(request.Data)) throw new BadArgumentsException($"--data {request.Data}: there is no such directory");
-        if (request.Speed < 0) throw new BadArgumentsException($"--speed {request.Speed}: must be 0 or more");
+        if (!Directory.Exists(request.Data)) throw new BadArgumentsException($"--data {request.Data}: the directory does not exist.");
+        if (request.Speed < 0) throw new BadArgumentsException($"--speed {request.Speed}: must be 0 or greater.");
         if (request.PushHours is < 1 or > 24 || 24 % request.PushHours != 0)
-            throw new BadArgumentsException($"--push-hours {request.PushHours}: must divide 24");
+            throw new BadArgumentsException($"--push-hours {request.PushHours}: must be a divisor of 24.");
         var options = new ReplayOptions
         {
             HoursBetweenPushes = request.PushHours,
@@ -91,13 +94,14 @@ internal static class ReplayCommand
                 {
                     count = await admin.GetPartitionCountAsync(record.Topic).ConfigureAwait(false)
                         ?? throw new BadArgumentsException(
-                            $"topic {record.Topic} does not exist on {kafka.BootstrapServers}: create it, or try with: analytics broker");
+                            $"Topic {record.Topic} does not exist on {kafka.BootstrapServers}. "
+                                + "Create it, or start a development broker with \"analytics broker\".");
                     partitions.Add(record.Topic, count);
                 }
 
                 progress.Report(
                     () => string.Create(CultureInfo.InvariantCulture,
-                        $"{sent:#,0} records sent, by now those of {RecordTimestamp.Format(record.TimestampMs)}"));
+                        $"{sent:#,0} records sent, event time {RecordTimestamp.Format(record.TimestampMs)}"));
                 await room.WaitAsync(cancellation).ConfigureAwait(false);
                 var partition = record.Key is { } key ? Murmur2.Partition(key, count) : (int)(sent % count);
                 sent++;

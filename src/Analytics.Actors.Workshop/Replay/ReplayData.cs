@@ -15,7 +15,7 @@ internal static class ReplayData
     {
         options ??= new ReplayOptions();
         if (options.HoursBetweenPushes is < 1 or > 24 || 24 % options.HoursBetweenPushes != 0)
-            throw new ArgumentOutOfRangeException(nameof(options), options.HoursBetweenPushes, "hours between pushes must divide 24");
+            throw new ArgumentOutOfRangeException(nameof(options), options.HoursBetweenPushes, "The number of hours between pushes must be a divisor of 24.");
         var sources = new List<IEnumerable<ReplayRecord>>();
         if (options.Melbourne) sources.Add(MelbourneReplay.Records(directory, options));
         if (options.Epfl) sources.Add(SessionReplay.Epfl(directory, options));

@@ -45,7 +45,7 @@ internal static class SolarEvaluation
         }
 
         return new StudyTable(
-            ModuleName, "mean absolute error in kW, 24 hours ahead at each midnight of a year's last fifth, irradiance as it came",
+            ModuleName, "Mean absolute error in kW of 24-hour forecasts made at each midnight in the last 20% of a year, using measured irradiance.",
             [.. plants.Keys], [.. Methods.Zip(errors, (method, values) => new StudyRow(method, values))], []);
     }
 

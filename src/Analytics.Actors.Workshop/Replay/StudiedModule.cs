@@ -28,7 +28,7 @@ internal sealed class StudiedModule : IAsyncDisposable
         var reading = ConfigurationFile.ReadPipeline(pipelineFile);
         if (reading.Configuration?.Modules.GetValueOrDefault(name) is not { Code: not null } declared)
             throw new BadArgumentsException(
-                reading.Problems.Count > 0 ? reading.Problems[0].ToString() : $"{pipelineFile}: has no module {name} with \"code\"");
+                reading.Problems.Count > 0 ? reading.Problems[0].ToString() : $"{pipelineFile} does not declare a module {name} with a \"code\" key.");
         var studied = declared with { Enabled = true, Settings = settings?.ToJsonString() ?? declared.Settings };
         this.name = name;
         loader = new ModuleLoader(
@@ -47,7 +47,7 @@ internal sealed class StudiedModule : IAsyncDisposable
         {
             var result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
             return result.IsNothing
-                ? throw new BadArgumentsException($"{name} gave nothing for station {input.Station}")
+                ? throw new BadArgumentsException($"Module {name} returned no result for station {input.Station}.")
                 : JsonNode.Parse(result.Json.Span)!;
         }
         catch (Exception failure) when (failure is ModuleCallException or ModuleLoadException)

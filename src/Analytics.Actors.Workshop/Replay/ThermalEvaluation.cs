@@ -47,7 +47,7 @@ internal static class ThermalEvaluation
         var usual = stations.Sum(hosts => hosts[2].FanHours);
         string[] names = [ModuleName, "speed rising from 40 to 50 degrees", "thermostat: full speed from 52 to 50 degrees"];
         return new StudyTable(
-            ModuleName, "what the fans take beside a thermostat's, and the warmest that a host gets; its limit is 55 degrees",
+            ModuleName, "Fan energy relative to a thermostat (energy) and the highest host temperature in °C (degrees). The limit is 55 °C.",
             ["energy", "degrees"],
             [.. names.Select((name, way) => new StudyRow(
                 name, [stations.Sum(hosts => hosts[way].FanHours) / usual, stations.Max(hosts => hosts[way].WarmestC)]))],

@@ -17,13 +17,13 @@ internal static class BatchCheck
     public static IReadOnlyList<string> CheckFormat(Upload upload, string? moduleOfTopic, bool isLegacy)
     {
         var faults = new List<string>();
-        if (moduleOfTopic is not null && upload.Module != moduleOfTopic) faults.Add("an upload names another module than its topic's");
+        if (moduleOfTopic is not null && upload.Module != moduleOfTopic) faults.Add("an upload's module does not match its topic");
         if (!upload.HasTimestamp) faults.Add("an upload has no timestamp");
         if (string.IsNullOrEmpty(upload.BatchId)) faults.Add("an upload has no batch_id");
         if (upload.Stations is null) faults.Add(isLegacy ? "an upload has no results" : "an upload has no stations");
-        if (upload.Failed is null || upload.Missing is null) faults.Add("an upload lacks failed or missing");
+        if (upload.Failed is null || upload.Missing is null) faults.Add("an upload has no \"failed\" list or no \"missing\" list");
         if (upload.Revision is not >= 1) faults.Add("an upload has no revision");
-        if (upload.Stations is not null && upload.StationCount != upload.Stations.Count) faults.Add("station_count is not the number of stations");
+        if (upload.Stations is not null && upload.StationCount != upload.Stations.Count) faults.Add("station_count does not match the number of stations");
         return faults;
     }
 
@@ -35,17 +35,18 @@ internal static class BatchCheck
     {
         var faults = new List<string>();
         var revision = upload.Revision!.Value;
-        if (before is null && revision != 1) faults.Add("a revision came before the first one");
-        if (before is not null && revision <= before.Revision) faults.Add("a second upload of one batch and revision");
+        if (before is null && revision != 1) faults.Add("a later revision arrived before revision 1");
+        if (before is not null && revision <= before.Revision) faults.Add("a batch revision was uploaded twice");
         if (before is not null && revision > before.Revision + 1) faults.Add("a revision is missing");
-        if (upload.ExpectedCount != expected.Count) faults.Add("expected_count is not the number of the record's stations");
+        if (upload.ExpectedCount != expected.Count) faults.Add("expected_count does not match the number of stations in the record");
 
         var seen = new HashSet<string>();
         var mayAppear = before is null ? expected as IReadOnlySet<string> ?? expected.ToHashSet() : before.Missing;
         foreach (var station in upload.Stations!.Concat(upload.Failed!).Concat(upload.Missing!))
         {
-            if (!seen.Add(station)) faults.Add("a station is in an upload twice");
-            else if (!mayAppear.Contains(station)) faults.Add(before is null ? "a station is not of the batch" : "a late station had not been missing");
+            if (!seen.Add(station)) faults.Add("a station appears twice in an upload");
+            else if (!mayAppear.Contains(station))
+                faults.Add(before is null ? "a station does not belong to the batch" : "a late station was not listed as missing");
         }
 
         return faults;

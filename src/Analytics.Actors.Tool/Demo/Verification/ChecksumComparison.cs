@@ -101,7 +101,7 @@ internal static class ChecksumComparison
             }
             else if (areAll)
             {
-                explanation = $"{key.Topic}[{key.Partition}], shard {key.Shard}: something was applied that no acknowledged record says";
+                explanation = $"{key.Topic}[{key.Partition}], shard {key.Shard}: an applied station event matches no acknowledged record";
             }
         }
 

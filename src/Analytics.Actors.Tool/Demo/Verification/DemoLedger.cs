@@ -55,7 +55,7 @@ internal sealed class DemoLedger
         foreach (var topic in pipeline.Topics.Keys) topicIndexes.Add(topic, topicIndexes.Count);
         globalTopics = new bool[topicIndexes.Count];
         var enabled = pipeline.Modules.Values.Where(module => module.Enabled).ToArray();
-        if (enabled.Length > 64) throw new ArgumentException("The demo's ledger follows at most 64 enabled modules.", nameof(pipeline));
+        if (enabled.Length > 64) throw new ArgumentException("The demo can check at most 64 enabled modules.", nameof(pipeline));
         modules = [.. enabled.Select((module, index) => new LedgerModule(module, index, pipeline, topicIndexes))];
         foreach (var module in modules) modulesByOutput[module.Configuration.OutputTopic] = module;
     }
@@ -156,7 +156,7 @@ internal sealed class DemoLedger
             var place = $"{record.Topic}:{record.Partition}:{record.Offset}";
             if (!modulesByOutput.TryGetValue(record.Topic, out var module))
             {
-                Fault("an upload is in a topic of no enabled module", place);
+                Fault("an upload's topic belongs to no enabled module", place);
                 return;
             }
 
@@ -180,7 +180,7 @@ internal sealed class DemoLedger
             if (upload.SingleStation is not null || module.Configuration.Batch.Kind == BatchKind.None)
             {
                 if (upload.SingleStation is null || upload.Module != module.Configuration.Name || !upload.HasTimestamp)
-                    Fault("a single result lacks station_id, module or timestamp", place);
+                    Fault("a single-station result has no station_id, module or timestamp", place);
                 else RecordResults(module, record, [upload.SingleStation]);
                 return;
             }
@@ -222,7 +222,7 @@ internal sealed class DemoLedger
             count++;
             if (exists || deadLettersRead.Count <= DeadLettersKept) return;
             deadLettersRead.Remove(key);
-            Fault("more dead letters than the ledger can hold", key.ToString());
+            Fault("there are more dead letters than the checker can track", key.ToString());
         }
     }
 
@@ -267,7 +267,7 @@ internal sealed class DemoLedger
             var differences = ChecksumComparison.Compare(expected, applied, PlacesOf);
             var deadLetters = DeadLetterComparison.Compare(deadLettersExpected, deadLettersRead);
             foreach (var (batchId, uploads) in waiting)
-                foreach (var _ in uploads) Fault("an upload names a record that was never acknowledged", batchId);
+                foreach (var _ in uploads) Fault("an upload refers to a record that was never acknowledged", batchId);
             waiting.Clear();
             waitingCount = 0;
             var lost = differences.Sum(difference => difference.Lost);
@@ -323,16 +323,16 @@ internal sealed class DemoLedger
         {
             new("records were produced", recordsIn > 0 && produceFailed == 0,
                 produceFailed == 0 ? $"{recordsIn} acknowledged" : $"{produceFailed} failed: {string.Join("; ", produceFailures)}"),
-            new("every part was applied exactly once", differences.Count == 0,
+            new("every station event was applied exactly once", differences.Count == 0,
                 differences.Count == 0
-                    ? $"{partsExpected} parts"
+                    ? $"{partsExpected} events"
                     : $"{lost} lost, {duplicated} duplicated: {string.Join("; ", differences.Take(ExamplesKept).Select(Describe))}"),
-            new("every dead letter is there, and no other", deadLetters.Total == 0,
+            new("the dead letters match the invalid records", deadLetters.Total == 0,
                 deadLetters.Total == 0
                     ? $"{deadLettersExpected.Count} dead letters"
                     : $"{deadLetters.Missing.Count} missing, {deadLetters.Unexpected.Count} unexpected, {deadLetters.Repeated.Count} "
                         + $"repeated: {string.Join("; ", deadLetters.Missing.Concat(deadLetters.Unexpected).Concat(deadLetters.Repeated).Take(ExamplesKept))}"),
-            new("every upload holds what its record named", uploadFaults.Length == 0,
+            new("every upload matches its source record", uploadFaults.Length == 0,
                 uploadFaults.Length == 0
                     ? $"{uploadsRead} uploads, {resultsRead} results"
                     : string.Join("; ", uploadFaults.Select(fault => $"{fault.Count} x {fault.Fault} ({fault.Examples[0]})"))),
@@ -346,15 +346,15 @@ internal sealed class DemoLedger
         }
 
         if (shares.Length > 0)
-            checks.Add(new LedgerCheck("some module had a station that was ready", shares.Any(share => share.ReadyStations > 0),
+            checks.Add(new LedgerCheck("at least one module had a ready station", shares.Any(share => share.ReadyStations > 0),
                 $"{shares.Count(share => share.ReadyStations > 0)} of {shares.Length} modules"));
         return checks;
     }
 
     private static string Describe(ChecksumMismatch difference) => difference.Explanation.Length > 0
         ? difference.Explanation
-        : $"shard {difference.Key.Shard}, {difference.Key.Topic}[{difference.Key.Partition}]: {difference.Applied.Count} instead "
-            + $"of {difference.Expected.Count}";
+        : $"shard {difference.Key.Shard}, {difference.Key.Topic}[{difference.Key.Partition}]: {difference.Applied.Count} applied, "
+            + $"{difference.Expected.Count} expected";
 
     private ModuleReport Share(LedgerModule module)
     {
@@ -421,13 +421,13 @@ internal sealed class DemoLedger
     {
         if (!Origin.TryParse(originText, out var origin))
         {
-            Fault("an output has no aa-origin", place);
+            Fault("an output record has no aa-origin header", place);
             return false;
         }
 
         ref var highest = ref CollectionsMarshal.GetValueRefOrAddDefault(sequences, (origin.Store, origin.Shard.Value, topic, origin.Partition), out var known);
         if (known && origin.Sequence <= highest) return true;
-        if (known && origin.Sequence > highest + 1) Fault("outputs are missing between two sequences", $"{place}: {origin.Sequence} after {highest}");
+        if (known && origin.Sequence > highest + 1) Fault("the output sequence numbers have a gap", $"{place}: {origin.Sequence} after {highest}");
         highest = origin.Sequence;
         return false;
     }
@@ -459,7 +459,7 @@ internal sealed class DemoLedger
         var topic = colon < 0 ? "" : batchId[..colon];
         if (module.InPlanOf(topic) is not { } member)
         {
-            Fault("a batch of a topic that does not trigger the module", $"{module.Configuration.Name} {batchId}");
+            Fault("a batch comes from a topic that does not trigger the module", $"{module.Configuration.Name} {batchId}");
             return true;
         }
 
@@ -469,14 +469,14 @@ internal sealed class DemoLedger
         {
             // It follows from a result that no record asked for, or from one that others wrote.
             if (Origin.TryParse(trigger.ToString(), out _)) uploadsUnchecked++;
-            else Fault("a batch_id names neither a record nor an origin", batchId);
+            else Fault("a batch_id identifies neither a record nor an origin", batchId);
             return true;
         }
 
         if (!int.TryParse(trigger[..second], NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
             || !long.TryParse(trigger[(second + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
         {
-            Fault("a batch_id names neither a record nor an origin", batchId);
+            Fault("a batch_id identifies neither a record nor an origin", batchId);
             return true;
         }
 
@@ -509,7 +509,7 @@ internal sealed class DemoLedger
         var place = $"{module.Configuration.Name} {batchId}";
         if ((completeModules & module.Bit) != 0)
         {
-            Fault("a second upload of one batch and revision", place);
+            Fault("a batch revision was uploaded twice", place);
             return;
         }
 

@@ -32,14 +32,14 @@ internal sealed class DemoReadBack(DemoLedger ledger, string deadLetterTopic) : 
             }
             else
             {
-                Fail($"a dead letter cannot be read: {record.Partition} offset {record.Offset}");
+                Fail($"cannot parse the dead letter at {record.Partition} offset {record.Offset}");
             }
         }
 
         run.Release();
     }
 
-    public void OnOutOfRange(TopicPartition partition, long position) => Fail($"{partition} was trimmed before offset {position} was read back");
+    public void OnOutOfRange(TopicPartition partition, long position) => Fail($"{partition} was trimmed before the demo consumed offset {position}");
 
     private void Fail(string what)
     {

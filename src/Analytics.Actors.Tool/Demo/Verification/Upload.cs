@@ -33,13 +33,13 @@ internal sealed record Upload
         }
         catch (JsonException)
         {
-            return (null, "an upload is not JSON");
+            return (null, "an upload is not valid JSON");
         }
     }
 
     private static (Upload? Upload, string? Fault) Read(JsonElement json)
     {
-        if (json.ValueKind != JsonValueKind.Object) return (null, "an upload is not an object");
+        if (json.ValueKind != JsonValueKind.Object) return (null, "an upload is not a JSON object");
         var results = Member("stations", "results");
         var stations = StationsOf(results);
         if (results.ValueKind != JsonValueKind.Undefined && stations is null) return (null, "an upload has a result without station_id");

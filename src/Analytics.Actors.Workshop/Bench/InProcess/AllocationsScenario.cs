@@ -12,7 +12,7 @@ internal sealed class AllocationsScenario : InProcessScenario
 {
     public override string Name => "allocations";
 
-    public override string Description => "bytes allocated per record of the mix, keyed by station and not";
+    public override string Description => "Bytes allocated per record of the mixed workload, keyed and unkeyed.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {

@@ -67,7 +67,7 @@ internal sealed class CoreDriver : IAsyncDisposable
             UrgentIntervalMs = options.CheckpointIntervalMs is null ? Never : 20,
         });
         Handle(new ShardsAssigned([.. Enumerable.Range(0, options.Shards).Select(shard => new ShardId(shard))]), nowMs);
-        if (Core.Running.Count() != options.Shards) throw new BenchFailedException("not every shard runs");
+        if (Core.Running.Count() != options.Shards) throw new BenchFailedException("Not all shards are running.");
     }
 
     public NodeCore Core { get; }

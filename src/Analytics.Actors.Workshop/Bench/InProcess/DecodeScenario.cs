@@ -17,14 +17,14 @@ internal sealed class DecodeScenario : InProcessScenario
 
     public override string Name => "decode";
 
-    public override string Description => "decode and window update of the mix on one core, against a plain decode of its orders";
+    public override string Description => "Decoding and window updates on one core, compared with plain JSON decoding of charging orders.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var (stations, records) = (options.Stations ?? 1_000, options.Records ?? 1_000_000);
         var workload = new MixWorkload(stations);
         var orders = Orders(workload, 50_000);
-        progress.Report($"mix: {stations} stations, {records} records a run");
+        progress.Report($"mixed workload: {stations} stations, {records} records per run");
         List<BenchFigure> figures = [];
         using var stores = new TemporaryStore();
         foreach (var isStored in (bool[])[false, true])
@@ -43,7 +43,7 @@ internal sealed class DecodeScenario : InProcessScenario
                     () => Measurements.Rate(() => ring.Read(core, records, clock)),
                     () => Measurements.Rate(() => Decode(orders)),
                     isStored ? null : Goal, cancellation));
-                if (core.Applied != clock.Count) throw new BenchFailedException($"{clock.Count} records were read and {core.Applied} applied");
+                if (core.Applied != clock.Count) throw new BenchFailedException($"{clock.Count} records were read, but {core.Applied} were applied.");
                 if (isStored) progress.Report($"{core.Commits} commits, {core.RowsWritten} rows");
             }
             finally
@@ -71,7 +71,7 @@ internal sealed class DecodeScenario : InProcessScenario
     {
         var power = 0.0;
         foreach (var order in orders) power += PlainDecode.Order(order).OutputPower;
-        if (power <= 0) throw new BenchFailedException("the orders have no power");
+        if (power <= 0) throw new BenchFailedException("The decoded charging orders contain no power values.");
         return orders.Count;
     }
 }

@@ -8,7 +8,7 @@ internal sealed class GridScenario : InProcessScenario
 {
     public override string Name => "grid";
 
-    public override string Description => "hourly pushes of 69.7 KB decoded and stored, against reading their tokens and numbers";
+    public override string Description => "Decoding and storing hourly pushes of 69.7 KB, compared with only parsing their tokens and numbers.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -16,7 +16,7 @@ internal sealed class GridScenario : InProcessScenario
         var workload = new GridWorkload(stations);
         // Two hours of pushes, behind the calendar and the parameters.
         var ring = new RecordRing(workload, 1 + stations, 2 * stations, 16, perRun: 10);
-        progress.Report($"{stations} stations, {pushes} pushes a run, {ring.Bytes / (double)ring.Count:0} bytes each");
+        progress.Report($"{stations} stations, {pushes} pushes per run, {ring.Bytes / (double)ring.Count:0} bytes each");
         var clock = new RecordClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
         var core = new CoreDriver(GridOnly(workload), clock.NowMs, new CoreDriverOptions());
         var values = ring.Values.ToList();
@@ -26,7 +26,7 @@ internal sealed class GridScenario : InProcessScenario
             () => megabytes * Measurements.Rate(() => ring.Read(core, pushes, clock)),
             () => megabytes * Measurements.Rate(() => ReadNumbers(values)),
             BenchGoal.AtLeast(300), cancellation);
-        if (core.Applied != clock.Count) throw new BenchFailedException($"{clock.Count} pushes were read and {core.Applied} applied");
+        if (core.Applied != clock.Count) throw new BenchFailedException($"{clock.Count} pushes were read, but {core.Applied} were applied.");
         return [figure];
     }
 
@@ -34,7 +34,7 @@ internal sealed class GridScenario : InProcessScenario
     {
         var sum = 0.0;
         foreach (var value in values) sum += PlainDecode.Numbers(value.Span);
-        if (sum <= 0) throw new BenchFailedException("the pushes have no power");
+        if (sum <= 0) throw new BenchFailedException("The decoded pushes contain no power values.");
         return values.Count;
     }
 

@@ -17,13 +17,13 @@ internal sealed class InputsScenario : InProcessScenario
 {
     public override string Name => "inputs";
 
-    public override string Description => "load_prediction inputs assembled, after a new hourly push and when only another topic changed";
+    public override string Description => "Building load_prediction inputs after an hourly push and after a change to another topic.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var stations = options.Stations ?? 200;
         var repeats = Math.Max(1, (options.Records ?? 10_000) / stations);
-        progress.Report($"{stations} stations; after each push an input, then {repeats} more after parameters alone, for each of three readers");
+        progress.Report($"{stations} stations, three readers; one input per push, then {repeats} inputs after parameter changes");
         var inputs = new InputFeed(stations);
         List<BenchFigure> figures = [];
         (InputReader Reader, string Suffix)[] readers =
@@ -141,7 +141,7 @@ internal sealed class InputFeed
             if ((push + 1) % parameters.Count == 0) core.Settle(nowMs);
         }
 
-        if (inputs != pushes.Count) throw new BenchFailedException($"{pushes.Count} inputs were asked for and {inputs} came");
+        if (inputs != pushes.Count) throw new BenchFailedException($"Expected {pushes.Count} module inputs, but received {inputs}.");
         return inputs;
     }
 
@@ -156,7 +156,7 @@ internal sealed class InputFeed
         }
 
         if (inputs != parameters.Count * times || power <= 0)
-            throw new BenchFailedException($"{parameters.Count * times} inputs were asked for and {inputs} came");
+            throw new BenchFailedException($"Expected {parameters.Count * times} module inputs with power values, but received {inputs}.");
         return inputs;
     }
 
@@ -175,14 +175,14 @@ internal sealed class InputFeed
         {
             json.ResetWrittenCount();
             call.Input.WriteTo(json);
-            if (json.WrittenCount < 10_000) throw new BenchFailedException("an input is too short");
+            if (json.WrittenCount < 10_000) throw new BenchFailedException("A serialized module input is shorter than expected.");
             power += json.WrittenCount;
             return;
         }
 
         foreach (var name in Series)
         {
-            if (!call.Input.TryGetSeries(name, out var series)) throw new BenchFailedException($"an input has no {name}");
+            if (!call.Input.TryGetSeries(name, out var series)) throw new BenchFailedException($"A module input has no series \"{name}\".");
             power += series[series.Rows - 1, series.Columns - 1];
             if (Reader != InputReader.WholeModule) continue;
             foreach (var number in series.Values.Span) power += number;

@@ -11,7 +11,7 @@ internal sealed class MemoryScenario : InProcessScenario
 {
     public override string Name => "memory";
 
-    public override string Description => "bytes per station with full windows";
+    public override string Description => "Memory per station with full windows.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -47,7 +47,8 @@ internal sealed class MemoryScenario : InProcessScenario
         core.Settle(nowMs);
         // The seconds close, and checkpoints have written what changed.
         for (var second = 0; second < 5; second++) core.Settle(nowMs += 1_000);
-        if (core.Applied != (long)stations * FullWorkload.RecordsEach) throw new BenchFailedException($"{core.Applied} records were applied");
+        if (core.Applied != (long)stations * FullWorkload.RecordsEach)
+            throw new BenchFailedException($"Expected {(long)stations * FullWorkload.RecordsEach} applied records, but {core.Applied} were applied.");
         held.Value = core;
     }
 }

@@ -17,7 +17,7 @@ internal sealed class RecoveryScenario : InProcessScenario
 
     public override string Name => "recovery";
 
-    public override string Description => "first record after taking over a shard of 1,000, 10,000 and 100,000 stations";
+    public override string Description => "Time to the first record after taking over a shard of 1,000, 10,000 or 100,000 stations.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -25,7 +25,7 @@ internal sealed class RecoveryScenario : InProcessScenario
         using var stores = new TemporaryStore();
         int[] counts = [.. ((int[])[1_000, 10_000, 100_000]).Where(count => count <= (options.Stations ?? 100_000))];
         var shards = counts.Select(stations => Prepare(stores, stations, cancellation)).ToList();
-        progress.Report($"shards of {string.Join(", ", counts)} stations are stored");
+        progress.Report($"stored shards of {string.Join(", ", counts)} stations");
         var times = shards.Select(_ => new List<double>()).ToList();
         for (var run = -1; run < options.Runs; run++)
         {
@@ -87,7 +87,7 @@ internal sealed class RecoveryScenario : InProcessScenario
             while (core.Applied == 0) core.Settle(record.TimestampMs);
             var taken = Stopwatch.GetElapsedTime(begun);
             if (shard.StationCount != workload.Stations)
-                throw new BenchFailedException($"the shard has {shard.StationCount} stations and not {workload.Stations}");
+                throw new BenchFailedException($"Expected {workload.Stations} stations in the shard, but found {shard.StationCount}.");
             core.Handle(new StopRequested(), record.TimestampMs + 10_000);
             core.DisposeAsync().AsTask().GetAwaiter().GetResult();
             return taken;

@@ -15,7 +15,7 @@ internal sealed class ScaleScenario : InProcessScenario
 
     public override string Name => "scale";
 
-    public override string Description => "cost of a record at 1,000, 100,000 and 1,000,000 stations, without and with checkpoints";
+    public override string Description => "Time per record at 1,000, 100,000 and 1,000,000 stations, with and without checkpoints.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -70,7 +70,7 @@ internal sealed class ScaleScenario : InProcessScenario
             }
 
             if (core.Core.Running.Sum(shard => shard.Stations.Count) != stations)
-                throw new BenchFailedException($"not all of {stations} stations are in memory");
+                throw new BenchFailedException($"Not all {stations} stations are in memory.");
             BytesPerStation = (GC.GetTotalMemory(forceFullCollection: true) - before) / (double)stations;
             // As many records for few stations as for many: they come from memory, and not from a processor's cache.
             ring = new RecordRing(workload, stations, 1_000_000, 16, perRun: 20, ends);

@@ -49,7 +49,7 @@ internal abstract class Workload(int stations, WorkloadOptions options)
     {
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline(keyed)), Name);
         return reading.Configuration
-            ?? throw new InvalidOperationException($"The pipeline of the workload {Name} is wrong: {string.Join("; ", reading.Problems)}");
+            ?? throw new InvalidOperationException($"The pipeline of workload {Name} is invalid: {string.Join("; ", reading.Problems)}");
     }
 
     /// <summary>The id of a station: 19 digits, as many platforms have them.</summary>
