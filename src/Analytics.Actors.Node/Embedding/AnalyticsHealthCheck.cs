@@ -15,7 +15,7 @@ internal sealed class AnalyticsHealthCheck(AnalyticsService service) : IHealthCh
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        if (service.Node is not { } node) return new HealthCheckResult(context.Registration.FailureStatus, "the node has not started");
+        if (service.Node is not { } node) return new HealthCheckResult(context.Registration.FailureStatus, "The node has not started.");
         var health = await NodeHealth.Of(new NodeFacade(node)).DescribeAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
         var status = health["status"]!.ToString();
         var problems = string.Join("; ", health["problems"]!.AsArray());

@@ -101,17 +101,17 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         if (starting.IsFaulted)
         {
             await node.StopAsync().ConfigureAwait(false);
-            throw Failed($"the node could not start: {starting.Exception.GetBaseException().Message}");
+            throw Failed($"The node failed to start: {starting.Exception.GetBaseException().Message}");
         }
 
         await Task.WhenAny(node.Failure, node.Ending, stopped).ConfigureAwait(false);
         if (stoppingToken.IsCancellationRequested) return;
         var end = node.Ending.IsCompleted
             ? await node.Ending.ConfigureAwait(false)
-            : new ShutdownReason(true, node.RecordFailure ?? node.FailureReason ?? "one of its loops has ended");
+            : new ShutdownReason(true, node.RecordFailure ?? node.FailureReason ?? "A processing loop ended unexpectedly.");
         // Whatever the application does then: the others take its shards.
         await node.StopAsync().ConfigureAwait(false);
-        if (end.IsFailure) throw Failed($"the node cannot go on: {end.Reason}");
+        if (end.IsFailure) throw Failed($"The node stopped because of a failure: {end.Reason}");
         // Somebody who tells a node to leave waits for its process to end.
         if (EndsApplication) lifetime.StopApplication();
     }

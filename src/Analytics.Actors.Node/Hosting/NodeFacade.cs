@@ -55,7 +55,8 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
     public void Leave(string by) => host.Leave(by);
 
     public Task<IReadOnlyList<ShardId>> DownAsync(string node, string by, CancellationToken cancellation) =>
-        host.Connections?.DownAsync(node, by, cancellation) ?? throw new StoreUnavailableException("the node is starting, or its store knows no nodes");
+        host.Connections?.DownAsync(node, by, cancellation)
+        ?? throw new StoreUnavailableException("The node is still starting, or its store does not track cluster nodes.");
 
     public Task<bool> IsReadyAsync() => host.IsReadyAsync();
 

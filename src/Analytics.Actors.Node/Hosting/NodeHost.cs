@@ -15,7 +15,7 @@ namespace Analytics.Actors.Node.Hosting;
 /// </summary>
 internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IAsyncDisposable
 {
-    private static readonly string LoopHangs = $"the shards' loop has not moved for {LoopWatchdog.HangTimeout.TotalSeconds:0} s";
+    private static readonly string LoopHangs = $"The shard loop has made no progress for {LoopWatchdog.HangTimeout.TotalSeconds:0} s.";
 
     // A hung loop cannot finish any work, so the shutdown does not wait for it.
     private static readonly TimeSpan HungStopDeadline = TimeSpan.FromSeconds(3);
@@ -110,7 +110,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// <param name="by">The operator who asked.</param>
     public void Leave(string by)
     {
-        if (isStopping || !ending.TrySetResult(new ShutdownReason(false, $"told to leave by {by}"))) return;
+        if (isStopping || !ending.TrySetResult(new ShutdownReason(false, $"The node left the cluster at the request of {by}."))) return;
         Context.Logger.NodeLeaving(by);
         RecordLeaving(by, "");
         connections?.Registrar.SetState(NodeState.Leaving);
@@ -126,12 +126,12 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         if (isStopping) return [];
         isStopping = true;
         var deadline = new StopDeadline(IsHung ? HungStopDeadline : options.StopDeadline, parts.Time);
-        if (!ending.Task.IsCompleted) RecordLeaving("", "its process was told to stop");
+        if (!ending.Task.IsCompleted) RecordLeaving("", "the process received a stop request");
         connections?.Registrar.SetState(NodeState.Leaving);
         IReadOnlyList<string> unfinished = [];
         if (connections is { } connected) unfinished = await NodeShutdown.RunAsync(Context, connected, running, deadline).ConfigureAwait(false);
         else await Context.Modules.DisposeAsync().ConfigureAwait(false);
-        Context.Logger.NodeStopped(options.NodeId, unfinished.Count == 0 ? "" : "; " + string.Join("; ", unfinished));
+        Context.Logger.NodeStopped(options.NodeId, unfinished.Count == 0 ? "" : $" Unfinished work: {string.Join("; ", unfinished)}.");
         return unfinished;
     }
 

@@ -18,12 +18,12 @@ internal static class NodeShutdown
 
         // Leaving the cluster hands the shards over gracefully.
         if (!await deadline.WithinAsync(0.7, running?.Sources?.Opener.DisposeAsync().AsTask(), connections.Membership.LeaveAsync()).ConfigureAwait(false))
-            unfinished.Add("the node could not leave its cluster in time; the others have to notice that it is gone");
+            unfinished.Add("the node did not leave the cluster before the deadline, so the other nodes must detect that it is gone");
         if (running is not null)
         {
             unfinished.AddRange(await running.Loop.ReleaseAllAsync(deadline.Until(0.8)).ConfigureAwait(false));
             if (!running.Outputs.Flush(deadline.Until(0.9)) && running.Outputs.InFlightCount is > 0 and var unsent)
-                unfinished.Add($"{unsent} records were not acknowledged; they are sent again");
+                unfinished.Add($"{unsent} records were not acknowledged and will be sent again");
             running.Loop.End();
         }
 

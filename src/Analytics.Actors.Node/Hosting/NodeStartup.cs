@@ -105,7 +105,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private void RequireCodeForResharding(PipelineConfiguration pipeline)
     {
         if (parts.AlignsShards && pipeline.Modules.Values.FirstOrDefault(module => module.Enabled && !context.Modules.IsInstalled(module.Name)) is { } absent)
-            throw new ReshardRefusedException($"calls of {absent.Name} may be owed, and its code is not here: run this where a node runs");
+            throw new ReshardRefusedException(
+                $"Module {absent.Name} may have pending calls, but its code is not installed here. Run this command on a machine that runs a node.");
     }
 
     private ShardSettings CreateShardSettings(long version, PipelineConfiguration pipeline, FoundTopics found) => new()

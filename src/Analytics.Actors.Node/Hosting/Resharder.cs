@@ -35,13 +35,13 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
     {
         var begun = time.GetTimestamp();
         var before = await WithRowsAsync(rows => rows.Read().Count, stop).ConfigureAwait(false);
-        if (before == shards) throw new ReshardRefusedException($"the store has {shards} shards");
+        if (before == shards) throw new ReshardRefusedException($"The store already has {shards} shards.");
         void RequireTime(string waits)
         {
             if (time.GetElapsedTime(begun) < limit) return;
             throw new ReshardRefusedException(
-                $"the time was over after {limit.TotalSeconds:0} s, still waiting for {waits}. The store has its {before} shards as before: run it again, "
-                    + $"with a longer --timeout if need be, or start the nodes");
+                $"Resharding timed out after {limit.TotalSeconds:0} s while waiting for {waits}. The store still has {before} shards. "
+                + "Run the command again, with a longer --timeout if necessary, or start the nodes.");
         }
 
         for (IReadOnlyList<string> last = []; ;)
@@ -52,12 +52,12 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
             if (missing.Count == 0) return before;
             if (missing.SequenceEqual(last))
             {
-                var more = missing.Count > MaxListed ? $"and {missing.Count - MaxListed} more like these\n" : "";
-                throw new ReshardRefusedException($"{string.Join("\n", missing.Take(MaxListed))}\n{more}The store has its {before} shards as before.");
+                var more = missing.Count > MaxListed ? $"{missing.Count - MaxListed} similar problems are not shown.\n" : "";
+                throw new ReshardRefusedException($"{string.Join("\n", missing.Take(MaxListed))}\n{more}The store still has {before} shards.");
             }
 
-            tell("once more: " + missing[0]);
-            RequireTime("shards to come to one place");
+            tell("Retrying: " + missing[0]);
+            RequireTime("all shards to reach the same offsets");
             last = missing;
         }
     }
@@ -90,7 +90,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
             {
                 stop.ThrowIfCancellationRequested();
                 if (node.Failure.IsFaulted || node.Ending.IsCompleted)
-                    throw new ReshardRefusedException(node.FailureReason ?? "the node that brings the shards to one place has ended: run it again");
+                    throw new ReshardRefusedException(node.FailureReason ?? "The temporary node that aligns the shards has stopped. Run the command again.");
                 var waits = await running.Shards.Ask(core => core.Alignment).WaitAsync(stop).ConfigureAwait(false);
                 if (running.HasOpenedSources && waits.IsAtBarrier && !isHolding)
                 {
@@ -104,7 +104,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
                 requireTime(what);
                 if (what != told && (toldAt == 0 || time.GetElapsedTime(toldAt) >= ReportInterval))
                 {
-                    tell("waits for " + what);
+                    tell($"Waiting for {what}.");
                     (told, toldAt) = (what, time.GetTimestamp());
                 }
 
@@ -121,11 +121,11 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
     private static string Describe(Alignment waits, bool hasOpened)
     {
         var invariant = CultureInfo.InvariantCulture;
-        return !hasOpened ? "the sources to be opened"
+        return !hasOpened ? "the source partitions to be opened"
             : waits.ShardsNotReady > 0 ? string.Create(invariant, $"{waits.ShardsNotReady} shards to be taken over")
             : waits.Offsets > 0
-            ? string.Create(invariant, $"records that some shards have read and others have not: {waits.Offsets:#,0}, most of them in {waits.Partition}")
-            : string.Create(invariant, $"{waits.Calls:#,0} calls that run, {waits.Outputs:#,0} outputs and {waits.Messages:#,0} messages that are being sent");
+            ? string.Create(invariant, $"lagging shards to read {waits.Offsets:#,0} records, most of them in {waits.Partition}")
+            : string.Create(invariant, $"{waits.Calls:#,0} running calls, {waits.Outputs:#,0} outputs and {waits.Messages:#,0} messages in flight");
     }
 
     // Partition i of a keyed topic is read by shard i alone.
@@ -138,10 +138,11 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
         foreach (var topic in keyed.Where(topic => counts.TryGetValue(topic, out var count) && count != shards))
         {
             throw new ReshardRefusedException(
-                $"{topic} is keyed by station and has {counts[topic]} partitions: such a topic needs as many as there are shards. "
+                $"Topic {topic} is keyed by station and has {counts[topic]} partitions, but such a topic needs one partition per shard. "
                 + (counts[topic] > shards
-                    ? $"Kafka takes none away: choose {counts[topic]} shards or more"
-                    : $"Stop its producers, let the nodes read all of it, stop them, give it {shards} partitions, and run this again"));
+                    ? $"Kafka cannot remove partitions, so choose at least {counts[topic]} shards."
+                    : $"Stop its producers, let the nodes consume all of its records, stop the nodes, increase the topic to {shards} partitions, "
+                        + "and run this command again."));
         }
     }
 }

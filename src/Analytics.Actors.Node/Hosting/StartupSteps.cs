@@ -52,7 +52,8 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
             catch (BrokerUnavailableException away) when (!hasWorked)
             {
                 throw new BrokerUnavailableException(
-                    $"{away.Message}; kafka.bootstrapServers, or KAFKA_BOOTSTRAP_SERVERS, names the brokers, and analytics broker starts one to try", away);
+                    $"{away.Message.TrimEnd('.')}. Set the brokers in kafka.bootstrapServers or KAFKA_BOOTSTRAP_SERVERS, or start a development broker with "
+                    + "\"analytics broker\".", away);
             }
             catch (BrokerUnavailableException away)
             {
@@ -92,10 +93,9 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
             var others = await GroupClaim.OthersAsync(
                 lookup, topics, store => store == settings.StoreId || settings.EarlierStores.Contains(store), parts.Time).ConfigureAwait(false);
             return others.Count == 0 ? null
-                : $"{string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal))} of the group \"{options.Group}\" runs "
-                    + $"with another database than this node: "
-                    + $"give it the same store, or another group; it starts once that node has stopped, or {others.Max(other => other.GoneAfterMs) / 1_000} "
-                    + $"s after it was killed";
+                : $"Node {string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal))} of group \"{options.Group}\" uses a "
+                    + "different database than this node. Configure the same store or a different group. "
+                    + $"This node starts when the other node has stopped, or {others.Max(other => other.GoneAfterMs) / 1_000} s after it was killed.";
         }
         catch (BrokerUnavailableException)
         {

@@ -16,7 +16,7 @@ internal sealed class RequestRefusedException(int status, string message) : Exce
 {
     public int Status => status;
 
-    public static RequestRefusedException NodeIsStarting() => new(StatusCodes.Status503ServiceUnavailable, "the node is starting");
+    public static RequestRefusedException NodeIsStarting() => new(StatusCodes.Status503ServiceUnavailable, "The node is starting. Try again shortly.");
 }
 
 /// <summary>Writes JSON responses. Errors have the form <c>{"error": text}</c>.</summary>
@@ -51,9 +51,9 @@ internal static class JsonResponses
     {
         RequestRefusedException refused => (refused.Status, refused.Message),
         BadHttpRequestException wrong => (wrong.StatusCode, wrong.Message),
-        StoreUnavailableException away => (StatusCodes.Status503ServiceUnavailable, $"the database does not answer: {away.Message}"),
-        OperationCanceledException or ObjectDisposedException => (StatusCodes.Status503ServiceUnavailable, "the node has stopped"),
-        _ => (StatusCodes.Status500InternalServerError, "the node failed to answer; its log says why"),
+        StoreUnavailableException away => (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {away.Message}"),
+        OperationCanceledException or ObjectDisposedException => (StatusCodes.Status503ServiceUnavailable, "The node has stopped."),
+        _ => (StatusCodes.Status500InternalServerError, "The request failed with an internal error. See the node's log for the cause."),
     };
 
     /// <summary>Whatever goes wrong, or is not there, is answered as JSON.</summary>
@@ -83,11 +83,11 @@ internal static class JsonResponses
 
             if (context.Response.HasStarted || context.Response.ContentType is not null) return;
             if (context.Response.StatusCode == StatusCodes.Status404NotFound)
-                await Error(StatusCodes.Status404NotFound, $"nothing is at {context.Request.Path}; /api/v1 lists what there is").ExecuteAsync(context)
-                    .ConfigureAwait(false);
+                await Error(StatusCodes.Status404NotFound, $"Route {context.Request.Path} was not found. GET /api/v1 lists all routes.")
+                    .ExecuteAsync(context).ConfigureAwait(false);
             else if (context.Response.StatusCode == StatusCodes.Status405MethodNotAllowed)
-                await Error(StatusCodes.Status405MethodNotAllowed, $"{context.Request.Method} is not possible here; /api/v1 says what is").ExecuteAsync(context)
-                    .ConfigureAwait(false);
+                await Error(StatusCodes.Status405MethodNotAllowed, $"This route does not allow {context.Request.Method}. GET /api/v1 lists all routes.")
+                    .ExecuteAsync(context).ConfigureAwait(false);
         });
         // After the errors, so that routing happens inside of them.
         application.UseRouting();

@@ -108,8 +108,8 @@ internal static class NodeApi
     /// <summary>The module that a request names.</summary>
     internal static ModuleConfiguration ModuleOf(INodeInfo node, string name, int unlessThere = StatusCodes.Status400BadRequest) =>
         node.Pipeline.Modules.GetValueOrDefault(name) ?? throw new RequestRefusedException(unlessThere,
-            $"module: value \"{name}\": the pipeline has no such module{NearestName.Suggest(name, node.Pipeline.Modules.Keys)}; analytics config apply "
-                + $"FILE adds one while nodes run");
+            $"module: value \"{name}\": is not in the pipeline (\"analytics config apply FILE\" adds a module while the nodes run)"
+            + NearestName.Suggest(name, node.Pipeline.Modules.Keys));
 
     internal static async Task<T> QueryAsync<T>(IShardAccess node, Func<Task<T>> question)
     {
@@ -121,15 +121,15 @@ internal static class NodeApi
         }
         catch (TimeoutException)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"the node did not answer within {limit.TotalSeconds:0} s");
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"The node did not respond within {limit.TotalSeconds:0} s.");
         }
         catch (StoreUnavailableException away)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"the database does not answer: {away.Message}");
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {away.Message}");
         }
         catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "the node has stopped");
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "The node has stopped.");
         }
     }
 }

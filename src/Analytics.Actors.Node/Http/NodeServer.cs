@@ -157,13 +157,13 @@ internal sealed class NodeServer(NodeHost host, ILoggerFactory logging) : IAsync
     }
 
     private static string Describe(AccessOptions access) => access.IsOpen
-        ? "everybody on this machine may read and steer"
+        ? "no authentication, so every local user has read and write access"
         : string.Join(", ",
         [
-            .. access.Tokens.Select(token => $"{token.Name} may {AccessOptions.Name(token.Right)}"),
-            .. access.Tls?.Clients.Select(client => $"certificate {client.Key} may {AccessOptions.Name(client.Value)}") ?? [],
-            .. access.Jwt is { } jwt ? (string[])[$"tokens of {jwt.Issuer} say what they may"] : [],
-            .. access.ClusterToken is null ? (string[])[] : ["the cluster's nodes ask each other"],
+            .. access.Tokens.Select(token => $"token {token.Name} ({AccessOptions.Name(token.Right)})"),
+            .. access.Tls?.Clients.Select(client => $"certificate {client.Key} ({AccessOptions.Name(client.Value)})") ?? [],
+            .. access.Jwt is { } jwt ? (string[])[$"JWTs issued by {jwt.Issuer} (rights from their claims)"] : [],
+            .. access.ClusterToken is null ? (string[])[] : ["cluster token (requests between nodes)"],
         ]);
 
     private WebApplication Build(EndpointOptions endpoint, AccessGate gate, SharedPort? shared = null, Action<IServiceCollection>? add = null)
@@ -251,12 +251,14 @@ internal sealed class NodeServer(NodeHost host, ILoggerFactory logging) : IAsync
         var isTaken = failure.InnerException is Microsoft.AspNetCore.Connections.AddressInUseException
             || socket?.SocketErrorCode == SocketError.AddressAlreadyInUse;
         if (isTaken)
-            return $"{key}.port: value {endpoint.Port}: another program listens on {endpoint.Host}:{endpoint.Port}; stop it, or name a free port (0 takes any)";
+            return $"{key}.port: value {endpoint.Port}: another program is listening on {endpoint.Host}:{endpoint.Port}. "
+                + "Stop that program or choose another port (0 selects a free port).";
         return socket?.SocketErrorCode switch
         {
             SocketError.AddressNotAvailable =>
-                $"{key}.host: value \"{endpoint.Host}\": is not an address of this machine; name one (127.0.0.1, 0.0.0.0 for all)",
-            SocketError.AccessDenied => $"{key}.port: value {endpoint.Port}: this user may not listen there; name a port from 1024 on (0 takes any free one)",
+                $"{key}.host: value \"{endpoint.Host}\": is not an address of this machine. Use a local address such as 127.0.0.1, or 0.0.0.0 for all.",
+            SocketError.AccessDenied =>
+                $"{key}.port: value {endpoint.Port}: this user is not permitted to listen on the port. Use port 1024 or higher (0 selects a free port).",
             _ => $"{key}: cannot listen on {endpoint.Host}:{endpoint.Port}: {failure.Message}",
         };
     }

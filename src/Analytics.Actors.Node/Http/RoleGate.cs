@@ -17,7 +17,8 @@ internal static class RoleGate
         {
             var isForCluster = context.Request.Path.StartsWithSegments("/api", StringComparison.OrdinalIgnoreCase) && context.Request.Query["scope"] != "node";
             if (isForCluster)
-                throw new RequestRefusedException(StatusCodes.Status404NotFound, $"{node.Options.NodeId} does not have the role api: ask {Others(node)}");
+                throw new RequestRefusedException(StatusCodes.Status404NotFound,
+                    $"Node {node.Options.NodeId} does not have the \"api\" role. Send the request to {Others(node)}.");
             await next(context).ConfigureAwait(false);
         });
     }
@@ -26,6 +27,6 @@ internal static class RoleGate
     {
         var addresses = (node.Cluster?.Rows ?? []).Where(row => row.Entry.Roles.Contains("api") && !row.IsVanished && row.Entry.Address.Length > 0)
             .Select(row => row.Entry.Address).ToList();
-        return addresses.Count == 0 ? "a node that has it" : string.Join(" or ", addresses);
+        return addresses.Count == 0 ? "a node that has this role" : string.Join(" or ", addresses);
     }
 }

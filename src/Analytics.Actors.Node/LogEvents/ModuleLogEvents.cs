@@ -8,31 +8,35 @@ namespace Analytics.Actors.Node.LogEvents;
 /// <summary>Log events of modules and their Python worker processes.</summary>
 internal static partial class ModuleLogEvents
 {
-    [LoggerMessage(7, LogLevel.Warning, "CallFailed: {Module} of {StationId}: {Reason}{Again}", EventName = "CallFailed")]
+    [LoggerMessage(7, LogLevel.Warning, "CallFailed: A call of module {Module} for station {StationId} failed: {Reason}{Again}", EventName = "CallFailed")]
     public static partial void CallFailed(this ILogger logger, string module, string stationId, string reason, string again);
 
-    [LoggerMessage(40, LogLevel.Information, "ModuleLoaded: {Module} {Version} by Python {Python} in process {Process}", EventName = "ModuleLoaded")]
+    [LoggerMessage(40, LogLevel.Information,
+        "ModuleLoaded: Module {Module} {Version} was loaded by Python {Python} in worker process {Process}.",
+        EventName = "ModuleLoaded")]
     public static partial void ModuleLoaded(this ILogger logger, string module, string version, string? python, int process);
 
-    [LoggerMessage(41, LogLevel.Information, "ModuleOutput: {Module} ({Process}): {Line}", EventName = "ModuleOutput")]
+    [LoggerMessage(41, LogLevel.Information, "ModuleOutput: Module {Module} (process {Process}) printed: {Line}", EventName = "ModuleOutput")]
     public static partial void ModuleOutput(this ILogger logger, string module, int process, string line);
 
-    [LoggerMessage(41, LogLevel.Information, "ModuleOutput: {Module}: {Count} more lines", EventName = "ModuleOutput")]
+    [LoggerMessage(41, LogLevel.Information,
+        "ModuleOutput: Module {Module} printed {Count} more lines, which the rate limit suppressed.",
+        EventName = "ModuleOutput")]
     public static partial void ModuleOutputSuppressed(this ILogger logger, string module, int count);
 
     [LoggerMessage(42, LogLevel.Warning, "ModuleRaised: {Module}: {Text}", EventName = "ModuleRaised")]
     public static partial void ModuleRaised(this ILogger logger, string module, string text);
 
     [LoggerMessage(300, LogLevel.Warning,
-        "ModuleWithoutCode: {Module} is enabled and has no code: it answers nothing ({Reason})",
+        "ModuleWithoutCode: Module {Module} is enabled but has no code, so it produces no results ({Reason}).",
         EventName = "ModuleWithoutCode")]
     public static partial void ModuleWithoutCode(this ILogger logger, string module, string reason);
 
-    [LoggerMessage(301, LogLevel.Information, "ModuleReloaded: {Module} by {By}{Problem}", EventName = "ModuleReloaded")]
+    [LoggerMessage(301, LogLevel.Information, "ModuleReloaded: A reload of module {Module} was requested by {By}.{Problem}", EventName = "ModuleReloaded")]
     public static partial void ModuleReloaded(this ILogger logger, string module, string by, string problem);
 
     [LoggerMessage(302, LogLevel.Warning,
-        "ModuleNotDeclared: {Module} is registered, and the pipeline declares no module of that name: it is never called",
+        "ModuleNotDeclared: Module {Module} is registered but not declared in the pipeline, so it is never called.",
         EventName = "ModuleNotDeclared")]
     public static partial void ModuleNotDeclared(this ILogger logger, string module);
 }

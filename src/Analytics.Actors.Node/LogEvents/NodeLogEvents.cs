@@ -8,51 +8,57 @@ namespace Analytics.Actors.Node.LogEvents;
 /// <summary>Log events of a node's startup, shutdown and health.</summary>
 internal static partial class NodeLogEvents
 {
-    [LoggerMessage(15, LogLevel.Critical, "a loop has ended: a rule that must hold was broken; the node stops", EventName = "LoopFailed")]
+    [LoggerMessage(15, LogLevel.Critical,
+        "A processing loop failed because an internal invariant was violated. The node is stopping.",
+        EventName = "LoopFailed")]
     public static partial void LoopFailed(this ILogger logger, Exception exception);
 
-    [LoggerMessage(43, LogLevel.Critical, "RecordStoppedNode: {Text}", EventName = "RecordStoppedNode")]
+    [LoggerMessage(43, LogLevel.Critical, "RecordStoppedNode: The node stopped while processing a record. {Text}", EventName = "RecordStoppedNode")]
     public static partial void RecordStoppedNode(this ILogger logger, string text);
 
     [LoggerMessage(50, LogLevel.Information,
-        "MemoryReturned: the heap had {Before} MB of the system and has {After} MB, {Milliseconds} ms",
+        "MemoryReturned: Returned unused memory to the operating system. The heap went from {Before} MB to {After} MB in {Milliseconds} ms.",
         EventName = "MemoryReturned")]
     public static partial void MemoryReturned(this ILogger logger, long before, long after, string milliseconds);
 
-    [LoggerMessage(100, LogLevel.Information, "NodeStarted: {NodeId} of {Group}, store {StoreId}, {Shards} shards", EventName = "NodeStarted")]
+    [LoggerMessage(100, LogLevel.Information,
+        "NodeStarted: Node {NodeId} of group {Group} started with store {StoreId} and {Shards} shards.",
+        EventName = "NodeStarted")]
     public static partial void NodeStarted(this ILogger logger, string nodeId, string group, string storeId, int shards);
 
-    [LoggerMessage(101, LogLevel.Information, "NodeLeaving: told to leave by {By}", EventName = "NodeLeaving")]
+    [LoggerMessage(101, LogLevel.Information, "NodeLeaving: The node is leaving the cluster at the request of {By}.", EventName = "NodeLeaving")]
     public static partial void NodeLeaving(this ILogger logger, string by);
 
-    [LoggerMessage(102, LogLevel.Information, "NodeStopped: {NodeId}{Unfinished}", EventName = "NodeStopped")]
+    [LoggerMessage(102, LogLevel.Information, "NodeStopped: Node {NodeId} has stopped.{Unfinished}", EventName = "NodeStopped")]
     public static partial void NodeStopped(this ILogger logger, string nodeId, string unfinished);
 
-    [LoggerMessage(103, LogLevel.Warning, "NodeWaits: {Reason}", EventName = "NodeWaits")]
+    [LoggerMessage(103, LogLevel.Warning, "NodeWaits: The node is waiting for a conflict to be resolved before it joins. {Reason}", EventName = "NodeWaits")]
     public static partial void NodeWaits(this ILogger logger, string reason);
 
-    [LoggerMessage(103, LogLevel.Warning, "NodeWaits: for Kafka at {Brokers}: {Reason}", EventName = "NodeWaits")]
+    [LoggerMessage(103, LogLevel.Warning, "NodeWaits: Waiting for Kafka at {Brokers}; retrying. Cause: {Reason}", EventName = "NodeWaits")]
     public static partial void NodeWaitsForKafka(this ILogger logger, string brokers, string reason);
 
     [LoggerMessage(104, LogLevel.Warning, "{Text}", EventName = "NodeWarning")]
     public static partial void NodeWarning(this ILogger logger, string text);
 
-    [LoggerMessage(105, LogLevel.Critical, "LoopHangs: {Reason}; the others take its shards, and its process ends", EventName = "LoopHangs")]
+    [LoggerMessage(105, LogLevel.Critical,
+        "LoopHangs: The node is unresponsive. Its process exits, and other nodes take over its shards. Cause: {Reason}",
+        EventName = "LoopHangs")]
     public static partial void LoopHangs(this ILogger logger, string reason);
 
     [LoggerMessage(106, LogLevel.Information,
-        "StoreUpgraded: what an earlier release had on its way through Kafka goes to its stations first",
+        "StoreUpgraded: Upgrading the store. Records that the earlier release left in transit in Kafka are delivered to their stations first.",
         EventName = "StoreUpgraded")]
     public static partial void StoreUpgraded(this ILogger logger);
 
-    [LoggerMessage(106, LogLevel.Warning, "StoreUpgraded: {Loss}", EventName = "StoreUpgraded")]
+    [LoggerMessage(106, LogLevel.Warning, "StoreUpgraded: The store upgrade could not preserve all data: {Loss}", EventName = "StoreUpgraded")]
     public static partial void StoreUpgradedWithLoss(this ILogger logger, string loss);
 
-    [LoggerMessage(107, LogLevel.Information, "Reshard: {Waits}", EventName = "Reshard")]
+    [LoggerMessage(107, LogLevel.Information, "Reshard: Resharding is in progress. {Waits}", EventName = "Reshard")]
     public static partial void Reshard(this ILogger logger, string waits);
 
     [LoggerMessage(108, LogLevel.Warning,
-        "TelemetryNotSent: {Endpoint} (telemetry.endpoint) does not take traces, metrics and logs; until it does they are lost: {Reason}",
+        "TelemetryNotSent: Cannot export to {Endpoint} (telemetry.endpoint). Traces, metrics and logs are dropped until it accepts them. Cause: {Reason}",
         EventName = "TelemetryNotSent")]
     public static partial void TelemetryNotSent(this ILogger logger, string endpoint, string reason);
 }

@@ -49,14 +49,14 @@ internal static class LoggingSetup
         try
         {
             if (Path.GetDirectoryName(Path.GetFullPath(file)) is { } directory) Directory.CreateDirectory(directory);
-            if (Directory.Exists(file)) throw new IOException("it is a directory");
+            if (Directory.Exists(file)) throw new IOException("The path is a directory.");
             var existed = File.Exists(file);
             using (File.Open(file, FileMode.Append, FileAccess.Write, FileShare.ReadWrite)) { }
             if (!existed) File.Delete(file);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
-            throw new IOException($"log.file: value \"{file}\": must be a file that can be written: {exception.Message}", exception);
+            throw new IOException($"log.file: value \"{file}\": must be a writable file: {exception.Message}", exception);
         }
     }
 

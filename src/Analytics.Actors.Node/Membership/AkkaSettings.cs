@@ -10,13 +10,13 @@ internal static class AkkaSettings
         akka {
           log-dead-letters = off
           log-dead-letters-during-shutdown = off
-          # What an actor system says when its loggers have ended: that its remoting has, too.
+          # Suppresses the remoting shutdown message that Akka prints after its loggers have stopped.
           stdout-loglevel = OFF
 
           scheduler.implementation = "{{typeof(ClusterScheduler).AssemblyQualifiedName}}"
 
           actor {
-            # An object without a serializer of its own does not travel.
+            # Rejects every message that has no serializer of its own.
             serializers.json = "{{typeof(RejectingSerializer).AssemblyQualifiedName}}"
           }
 
@@ -27,8 +27,8 @@ internal static class AkkaSettings
           }
 
           cluster {
-            # The same for every release: while members differ in it, Akka moves no shards to one that joins, and an update brings them one by one. Whether
-            # two nodes understand each other is told by their rows.
+            # Constant across releases. While members differ in app-version, Akka moves no shards to a joining node, which would block a rolling
+            # update. The nodes' rows in the store determine protocol compatibility.
             app-version = "0.1.0"
             log-info = off
             seed-node-timeout = 400 ms
@@ -39,7 +39,7 @@ internal static class AkkaSettings
             unreachable-nodes-reaper-interval = 200 ms
             allow-weakly-up-members = off
 
-            # Whoever was removed is fenced by the store: nothing has to wait for it.
+            # The store fences a removed node, so no margin is needed.
             down-removal-margin = 1 ms
 
             failure-detector {
@@ -50,7 +50,7 @@ internal static class AkkaSettings
 
             split-brain-resolver {
               stable-after = 1 s
-              # On a busy machine nodes may come and go for a while; that is no reason to end all.
+              # On a busy machine, reachability may flap for a while. That must not down all nodes.
               down-all-when-unstable = off
               lease-majority {
                 acquire-lease-delay-for-minority = 2 s
@@ -75,10 +75,10 @@ internal static class AkkaSettings
               updating-state-timeout = 2 s
               distributed-data {
                 gossip-interval = 500 ms
-                # The coordinator asks for what it keeps there; nobody subscribes, and it is no type that has deltas.
+                # The coordinator reads its state on demand. There are no subscribers, and the data type has no deltas.
                 notify-subscribers-interval = 10 s
                 delta-crdt.enabled = off
-                # Nothing is kept in files: where shards are is found out anew.
+                # Nothing is persisted to disk. Shard locations are rediscovered.
                 durable.keys = []
               }
             }
@@ -87,9 +87,9 @@ internal static class AkkaSettings
           coordinated-shutdown {
             exit-clr = off
             run-by-clr-shutdown-hook = off
-            # Who ends the actor system without leaving has no time for it.
+            # A node that terminates the actor system without leaving has no time for a coordinated shutdown.
             run-by-actor-system-terminate = off
-            # Where all nodes end, the oldest finds nobody to whom it could hand its place over.
+            # When all nodes stop, the oldest has no successor for the singleton handover.
             phases.cluster-exiting.timeout = 2 s
           }
         }

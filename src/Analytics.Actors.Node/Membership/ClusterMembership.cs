@@ -87,7 +87,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     public IReadOnlyList<MemberView> Members => Cluster is { } cluster ? MemberView.Of(cluster) : [];
 
     /// <summary>Why this node is no member; null where it is one.</summary>
-    public string? Problem { get; private set; } = "it is starting";
+    public string? Problem { get; private set; } = "the node is starting";
 
     /// <summary>Joins; shards come once there is somebody to run them.</summary>
     public void Start() => running = Task.Run(RunAsync);
@@ -195,15 +195,15 @@ internal sealed class ClusterMembership : IAsyncDisposable
         {
             stopping.Token.ThrowIfCancellationRequested();
             strandedAt = IsStranded(system.Cluster) ? strandedAt ?? time.GetTimestamp() : null;
-            if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter) return "the node that was letting it in is gone";
+            if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter) return "the node that was handling the join request is gone";
             try
             {
                 // The others let nobody in whose certificate does not stand in a row.
                 await registrar.RefreshAsync(stopping.Token).ConfigureAwait(false);
                 if (FindIncompatible() is { } other)
                 {
-                    var waits = $"{other.Node}, version {other.Version}, runs with protocol {other.Member.Protocol} between nodes, and this node "
-                        + $"with {MemberEntry.CurrentProtocol}: it joins once that node has stopped";
+                    var waits = $"Node {other.Node} (version {other.Version}) uses cluster protocol {other.Member.Protocol}, but this node uses "
+                        + $"protocol {MemberEntry.CurrentProtocol}. This node joins when {other.Node} has stopped.";
                     if (Problem != waits) logger.NodeWaits(waits);
                     Problem = waits;
                     await Task.Delay(PollInterval, time, stopping.Token).ConfigureAwait(false);
@@ -239,7 +239,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             }
             catch (StoreUnavailableException away)
             {
-                Problem = $"its store cannot be reached: {away.Message}";
+                Problem = $"the store is unreachable: {away.Message}";
                 logger.JoinWaitsForStore(away.Message);
                 await Task.Delay(PollInterval, time, stopping.Token).ConfigureAwait(false);
             }
@@ -280,7 +280,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
             if (runsAll && isUp) joined.TrySetResult();
             if (runsAll || !places || !running.SetEquals(changed.Running)) changed = (running, time.GetTimestamp());
             else if (time.GetElapsedTime(changed.At) > settings.HandOffLimit + PlacedWithin && !RowsHaveAll())
-                throw new InvalidOperationException($"{settings.Shards - running.Count} shards are run by nobody: this node is to place them, and does not");
+                throw new InvalidOperationException(
+                    $"{settings.Shards - running.Count} shards have no owner. This node is the shard coordinator but has not allocated them.");
             if (joined.Task.IsCompleted) system.IdleIfAlone();
             var pause = joined.Task.IsCompleted ? TimerAlignment.Until(StartAgainAfter, time) : FastPoll;
             await Task.WhenAny(system.Terminated, Task.Delay(pause, time)).ConfigureAwait(false);
@@ -312,11 +313,11 @@ internal sealed class ClusterMembership : IAsyncDisposable
             stopping.Token.ThrowIfCancellationRequested();
             // Without its region it would be a member that runs nothing, and the cluster's oldest may place nothing.
             if (sharding.IsFaulted) await sharding.ConfigureAwait(false);
-            if (system.Terminated.IsCompleted) return "it was cut off from the others, which went on without it";
+            if (system.Terminated.IsCompleted) return "this node was partitioned from the other nodes, which continued without it";
             var members = system.Cluster.State.Members.Select(member => ClusterSystem.NameOf(member.UniqueAddress)).ToList();
             var rows = registrar.Rows;
             if (rows.FirstOrDefault(row => row.Entry.Session == registrar.Session)?.Removed == system.Address)
-                return "the others removed it while it did not answer";
+                return "the other nodes removed this node while it was not responding";
             try
             {
                 var gone = before.Except(members).ToList();
@@ -325,7 +326,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 if (rows.Any(row => row.IsAlive && row.Entry.Member.Cluster is { Length: > 0 } other && other != registrar.Member.Cluster)
                     && await registrar.Store.FoundAsync(registrar.Session, registrar.Member.Cluster, stopping.Token)
                     .ConfigureAwait(false) != registrar.Member.Cluster)
-                    return "another cluster was founded while this node could not reach the store";
+                    return "another cluster was formed while this node could not reach the store";
             }
             catch (StoreUnavailableException)
             {
@@ -337,7 +338,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             if (await HasLostBrokersAsync().ConfigureAwait(false))
             {
                 await DownAsync(system).ConfigureAwait(false);
-                return "no Kafka broker answers it, and others have some";
+                return "this node cannot reach any Kafka broker, but other nodes can";
             }
 
             DownNodesWithoutStore(system.Cluster, rows);
@@ -356,7 +357,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     {
         while (withoutBrokers() > BrokersMissedAfter)
         {
-            Problem = "no Kafka broker answers this node";
+            Problem = "this node cannot reach any Kafka broker";
             await Task.Delay(FastPoll, time, stopping.Token).ConfigureAwait(false);
         }
     }

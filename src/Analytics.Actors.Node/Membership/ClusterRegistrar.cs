@@ -174,7 +174,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// <exception cref="StoreUnavailableException">The store is unreachable.</exception>
     public async Task RefreshAsync(CancellationToken cancellation)
     {
-        if (!await HeartbeatAsync(cancellation).ConfigureAwait(false)) throw new StoreUnavailableException(storeFailure ?? "it did not answer");
+        if (!await HeartbeatAsync(cancellation).ConfigureAwait(false)) throw new StoreUnavailableException(storeFailure ?? "The store did not respond.");
     }
 
     /// <summary>The last word: the node has ended. Waits for the store for a few seconds at most; true where it was told.</summary>
@@ -290,7 +290,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         if (own?.Session != session || own.State == NodeState.Down) return;
         if (silence is not null && !isBack) return;
         var detail = silence is { } gone
-            ? $"back after {gone.TotalSeconds:0} s without a sign of it"
+            ? $"rejoined after {gone.TotalSeconds:0} s without a heartbeat"
             : $"version {identity.Version}, roles {string.Join('+', identity.Roles)}{(own.Address.Length > 0 ? $", {own.Address}" : "")}";
         // Before what already waits: that happened to a node that had joined.
         Enqueue([new ClusterEvent("joined", identity.Node, null, null, "", detail)], first: true);
@@ -322,8 +322,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         if (own is null || dismissed.Task.IsCompleted) return;
         if (own.Session != session)
         {
-            Dismiss($"another process with the node id \"{identity.Node}\" joined after this one "
-                + $"(started {At(own.StartedMs)}{(own.Address.Length > 0 ? $", {own.Address}" : "")}): each node needs an id of its own, nodeId");
+            Dismiss($"Another process with the node id \"{identity.Node}\" joined after this one "
+                + $"(started {At(own.StartedMs)}{(own.Address.Length > 0 ? $", {own.Address}" : "")}). Give each node a unique nodeId.");
         }
         else if (own.State == NodeState.Down)
         {
@@ -331,8 +331,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             var events = await Store.ReadEventsAsync(null, 1_000, cancellation).ConfigureAwait(false);
             var order = events.LastOrDefault(happened => happened.Event.Kind == "down" && happened.Event.Node == identity.Node);
             Dismiss(order is null
-                ? $"the node \"{identity.Node}\" was declared down"
-                : $"the node \"{identity.Node}\" was declared down by {(order.Event.By.Length > 0 ? order.Event.By : "somebody")} at {At(order.AtMs)}");
+                ? $"Node \"{identity.Node}\" was declared down."
+                : $"Node \"{identity.Node}\" was declared down by {(order.Event.By.Length > 0 ? order.Event.By : "an unknown user")} at {At(order.AtMs)}.");
         }
     }
 
@@ -360,7 +360,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
                 && happened.Event.Kind is "joined" or "vanished" or "left" or "down");
             if (last?.Event.Kind == "vanished") continue;
             logger.NodeVanished(row.Entry.Node, row.AgeMs / 1000.0);
-            Enqueue([new ClusterEvent("vanished", row.Entry.Node, null, null, "", $"no sign of it for {row.AgeMs / 1000} s, noticed by {identity.Node}")],
+            Enqueue([new ClusterEvent("vanished", row.Entry.Node, null, null, "", $"no heartbeat for {row.AgeMs / 1000} s, detected by {identity.Node}")],
                 first: false);
         }
     }

@@ -100,7 +100,7 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
     {
         lock (gate)
         {
-            if (isClosed) throw new SchedulerException("the scheduler has ended");
+            if (isClosed) throw new SchedulerException("The scheduler has been shut down.");
             var dueMs = Environment.TickCount64 + (long)Math.Ceiling(delay.TotalMilliseconds);
             Add(new Entry(action, (long)Math.Ceiling(interval.TotalMilliseconds), cancelable), dueMs);
             Sleep();
@@ -150,7 +150,7 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         }
         catch (Exception failure)
         {
-            Log.Error(failure, "what was scheduled has failed");
+            Log.Error(failure, "A scheduled task failed.");
         }
     }
 

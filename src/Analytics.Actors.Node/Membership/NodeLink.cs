@@ -41,7 +41,7 @@ internal sealed class NodeLink : AssociationHandle
         return true;
     }
 
-    [Obsolete("Akka's own: it is called with the reason, which goes to the log.")]
+    [Obsolete("Obsolete in Akka.NET. Use the overload that takes a reason and logs it.")]
     public override void Disassociate() => outgoing.Writer.TryComplete();
 
     private async Task RunAsync(TimeProvider time)
@@ -93,7 +93,7 @@ internal sealed class NodeLink : AssociationHandle
         payload = ByteString.Empty;
         var reader = new SequenceReader<byte>(rest);
         if (!reader.TryReadBigEndian(out int length)) return false;
-        if (length < 0 || length > payloadMax) throw new InvalidDataException($"a message of {length} bytes");
+        if (length < 0 || length > payloadMax) throw new InvalidDataException($"Received a message with an invalid length of {length} bytes.");
         if (!reader.TryReadExact(length, out var bytes)) return false;
         payload = UnsafeByteOperations.UnsafeWrap(bytes.ToArray());
         rest = rest.Slice(reader.Position);

@@ -82,7 +82,7 @@ internal sealed class NodeTransport : Transport
         catch (Exception failure) when (IsConnectionError(failure))
         {
             socket.Dispose();
-            throw new InvalidAssociationException($"no connection to {remoteAddress}: {failure.Message}");
+            throw new InvalidAssociationException($"Cannot connect to {remoteAddress}: {failure.Message}");
         }
     }
 
@@ -141,7 +141,7 @@ internal sealed class NodeTransport : Transport
         using var limit = Limit();
         try
         {
-            if (Interlocked.Increment(ref handshakes) > HandshakesMax) throw new IOException("too many handshakes at once");
+            if (Interlocked.Increment(ref handshakes) > HandshakesMax) throw new IOException("Too many concurrent TLS handshakes.");
             var from = (IPEndPoint)socket.RemoteEndPoint!;
             var options =
                 new SslServerAuthenticationOptions { ServerCertificateContext = shown, ClientCertificateRequired = true, CertificateChainPolicy = Offline() };
@@ -174,7 +174,7 @@ internal sealed class NodeTransport : Transport
         await handshake(stream).ConfigureAwait(false);
         using var other = new X509Certificate2(stream.RemoteCertificate!);
         if (!await own.IsTrustedAsync(NodeCertificate.Fingerprint(other), limit).ConfigureAwait(false))
-            throw new AuthenticationException("its certificate is that of no node of this cluster");
+            throw new AuthenticationException("The peer's certificate does not belong to any node of this cluster.");
         return new NodeLink(stream, own.PayloadMax, address, remote, time, stopping.Token);
     }
 }

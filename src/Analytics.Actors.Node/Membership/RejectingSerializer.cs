@@ -19,8 +19,8 @@ internal sealed class RejectingSerializer : Serializer
     public override bool IncludeManifest => false;
 
     public override byte[] ToBinary(object obj) =>
-        throw new SerializationException($"{obj.GetType()} is no message between nodes: it has no serializer of its own");
+        throw new SerializationException($"{obj.GetType()} cannot be sent between nodes because it has no registered serializer.");
 
     public override object FromBinary(byte[] bytes, Type type) =>
-        throw new SerializationException("a message of another node names a type that is no message between nodes");
+        throw new SerializationException("Another node sent a message whose type has no registered serializer.");
 }

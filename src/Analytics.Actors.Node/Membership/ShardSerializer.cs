@@ -16,7 +16,7 @@ internal sealed class ShardSerializer(ExtendedActorSystem system) : SerializerWi
           serializers.shards = "{{typeof(ShardSerializer).AssemblyQualifiedName}}"
           serialization-bindings."{{typeof(ShardMessage).AssemblyQualifiedName}}" = shards
         }
-        # What waits for a shard that moves is sent again.
+        # The buffer can be small because senders resend messages to a moving shard.
         akka.cluster.sharding.buffer-size = 1000
         """;
 
@@ -27,5 +27,5 @@ internal sealed class ShardSerializer(ExtendedActorSystem system) : SerializerWi
     public override byte[] ToBinary(object obj) => ((IMessage)obj).ToByteArray();
 
     public override object FromBinary(byte[] bytes, string manifest) =>
-        manifest == Name ? ShardMessage.Parser.ParseFrom(bytes) : throw new SerializationException($"shards tell each other nothing such as '{manifest}'");
+        manifest == Name ? ShardMessage.Parser.ParseFrom(bytes) : throw new SerializationException($"Unknown shard message manifest '{manifest}'.");
 }

@@ -33,7 +33,7 @@ internal sealed class MetricFamily
             Gauge<long> or Gauge<double> or ObservableGauge<long> or ObservableGauge<double> => ("gauge", null),
             Histogram<long> histogram => ("histogram", [.. Buckets(histogram.Advice).Select(bound => (double)bound)]),
             Histogram<double> histogram => ("histogram", (double[]?)[.. Buckets(histogram.Advice)]),
-            _ => throw new NotSupportedException($"{instrument.Name}: instruments of the type {instrument.GetType()} are not rendered."),
+            _ => throw new NotSupportedException($"{instrument.Name}: instruments of type {instrument.GetType()} are not supported."),
         };
     }
 
@@ -99,7 +99,7 @@ internal sealed class MetricFamily
     }
 
     private static IReadOnlyList<T> Buckets<T>(InstrumentAdvice<T>? advice) where T : struct =>
-        advice?.HistogramBucketBoundaries ?? throw new ArgumentException("A histogram must name its buckets.");
+        advice?.HistogramBucketBoundaries ?? throw new ArgumentException("A histogram must specify its bucket boundaries.");
 
     private sealed class Series(KeyValuePair<string, object?>[] labels, int bounds)
     {

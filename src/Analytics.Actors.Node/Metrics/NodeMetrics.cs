@@ -49,72 +49,80 @@ internal sealed class NodeMetrics : IDisposable
         // Listening begins before the instruments exist, so that no measurement is missed.
         Text = new PrometheusText(meter);
 
-        processed = meter.CreateCounter<long>("data_analysis_processed_total", null, "Station inputs that a module has answered, whatever its answer.");
+        processed = meter.CreateCounter<long>("data_analysis_processed_total", null,
+            "Module inputs that reached a final outcome (result, no result, error or timeout).");
         errors = meter.CreateCounter<long>("data_analysis_errors_total", null,
-            "Errors by type: call_error and call_timeout (final answers, not attempts), dead_letter, checkpoint, or as the host names them.");
+            "Errors by error_type: call_error and call_timeout (final outcomes, not individual attempts), dead_letter and checkpoint.");
         meter.CreateObservableGauge("data_analysis_station_count", () => stations.Sum(shard => shard.Value), null,
-            "Stations of the shards that this node owns.");
+            "Number of stations in the shards that this node owns.");
         meter.CreateObservableGauge("data_analysis_memory_usage", () => Environment.WorkingSet / (1024.0 * 1024.0), null,
-            "Memory of the process (working set) in MB of 1024 * 1024 bytes.");
+            "Working set of the node process in MiB.");
         processingSeconds = Seconds("data_analysis_processing_seconds",
-            "Time from a station input to its answer, all modules together: waiting, every attempt and the pauses between them.");
+            "Seconds from a module input to its final outcome, across all modules. Includes queueing, every attempt and the delays between retries.");
 
-        batchSuccess = meter.CreateCounter<long>("batch_success_total", null, "Batches that completed and were uploaded.");
-        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null, "Batches that ended by their deadline, uploaded or not.");
-        batchEmpty = meter.CreateCounter<long>("batch_empty_total", null, "Batches that ended without any result and so were not uploaded.");
-        batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null, "Uploads of late answers, beyond the first one of their batch.");
-        batchForgotten = meter.CreateCounter<long>("batch_forgotten_total", null, "Ended batches no longer kept for late answers, because too many were.");
-        batchLateAnswers = meter.CreateCounter<long>("batch_late_answers_total", null, "Answers that came too late for their batch.");
-        batchStations = Numbers("batch_station_count", "Stations with a result per completed batch.", StationBuckets);
+        batchSuccess = meter.CreateCounter<long>("batch_success_total", null, "Batches that completed before their deadline and were uploaded.");
+        meter.CreateObservableCounter("batch_timeout_total", () => BatchesTimedOut, null, "Batches that timed out, whether or not they were uploaded.");
+        batchEmpty = meter.CreateCounter<long>("batch_empty_total", null, "Batches that ended without any result and were therefore not uploaded.");
+        batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null, "Batch revisions: additional uploads that carry a batch's late results.");
+        batchForgotten = meter.CreateCounter<long>("batch_forgotten_total", null,
+            "Ended batches that were evicted because too many batches were waiting for late outcomes.");
+        batchLateAnswers = meter.CreateCounter<long>("batch_late_answers_total", null, "Module outcomes that arrived too late to be included in their batch.");
+        batchStations = Numbers("batch_station_count", "Number of stations with a result in each completed batch.", StationBuckets);
 
-        availabilityRatio = meter.CreateHistogram("data_quality_availability_ratio", null, "Available topics of all topics, per module input.", null,
+        availabilityRatio = meter.CreateHistogram("data_quality_availability_ratio", null,
+            "Fraction of a module's topics that had data, from 0 to 1, measured for each module input.", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = RatioBuckets });
-        missingTopics = meter.CreateGauge<long>("data_quality_missing_topics", null, "Topics without data in the module's latest input.");
-        failedTopics = meter.CreateGauge<long>("data_quality_failed_topics", null, "Topics whose data could not be shaped in the module's latest input.");
+        missingTopics = meter.CreateGauge<long>("data_quality_missing_topics", null, "Number of topics without data in the module's latest input.");
+        failedTopics = meter.CreateGauge<long>("data_quality_failed_topics", null,
+            "Number of topics in the module's latest input whose data could not be converted to the declared shape.");
 
-        fetched = meter.CreateCounter<long>("data_analysis_fetched_records_total", null, "Records read from a source topic.");
+        fetched = meter.CreateCounter<long>("data_analysis_fetched_records_total", null, "Records consumed from each source topic.");
         records = meter.CreateCounter<long>("data_analysis_records_total", null,
-            "Parts of a topic's records applied: one for each station of a record, one for each shard of a global one.");
-        results = meter.CreateCounter<long>("data_analysis_results_total", null, "Results of a module.");
-        callSeconds = Seconds("data_analysis_call_seconds", "Time of a module's calls, each attempt one, by outcome: result, nothing, error, timeout.");
-        produceSeconds = Seconds("data_analysis_produce_seconds", "Time from sending a Kafka message of a topic to its acknowledgement.");
+            "Station events applied, by topic. A record counts once for each station in it, and a global record counts once for each shard.");
+        results = meter.CreateCounter<long>("data_analysis_results_total", null, "Results that each module has returned.");
+        callSeconds = Seconds("data_analysis_call_seconds",
+            "Duration of each module call attempt in seconds, by module and outcome: result, nothing (no result), error or timeout.");
+        produceSeconds = Seconds("data_analysis_produce_seconds", "Seconds from producing a Kafka record to its acknowledgement, by topic.");
         meter.CreateObservableGauge("data_analysis_window_cache_bytes", () => SumByTopic(windowBytes, entry => entry.Topic), null,
-            "Size of the windows of a topic in memory, all stations together.");
+            "Size in bytes of each topic's windows in memory, summed over all stations.");
         dependencyInputs = meter.CreateCounter<long>("data_analysis_dependency_inputs_total", null,
-            "Inputs of a module by whether the output of a module that it depends on was there.");
-        lateItems = meter.CreateCounter<long>("data_analysis_late_items_total", null, "Items that came after the second they belong to was delivered.");
+            "Module inputs, by module, dependency and whether the output of that dependency was available.");
+        lateItems = meter.CreateCounter<long>("data_analysis_late_items_total", null,
+            "Charging orders that arrived after the second that they belong to had already been delivered to modules, by topic.");
         noticed = meter.CreateCounter<long>("data_analysis_noticed_total", null,
-            "Entries that did not go the usual way for their time, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, same-key, "
+            "Warnings about the timestamps, keys or ids of entries, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, same-key, "
                 + "no-keys, beyond, other-unit, finer, partial, timestamp, unknown-time-zone, id-of-key, id-as-fraction.");
-        withoutValue =
-            meter.CreateCounter<long>("data_analysis_empty_records_total", null, "Records without a value whose key names no station: they say nothing.");
-        deadLetters = meter.CreateCounter<long>("data_analysis_dead_letters_total", null, "Records and parts that could not be used, by topic and reason.");
+        withoutValue = meter.CreateCounter<long>("data_analysis_empty_records_total", null,
+            "Tombstones (records without a value) that were ignored because their key identifies no station, by topic.");
+        deadLetters = meter.CreateCounter<long>("data_analysis_dead_letters_total", null,
+            "Records and station events that were rejected and became dead letters, by topic and reason.");
         gaps = meter.CreateCounter<long>("data_analysis_gaps_total", null,
-            "Times that reading went on elsewhere than where it stood: trimmed, recreated, beyond_end, operator.");
+            "Offset gaps, where consumption resumed at a different offset than the stored one, by topic and reason: trimmed, recreated, beyond_end, operator.");
         meter.CreateObservableGauge("data_analysis_partition_stopped",
             () => stoppedPartitions.Select(entry => new Measurement<long>(1, Topic(entry.Key.Topic), new("partition", entry.Key.Partition))), null,
-            "1 for each partition that is not read until an operator decides (positions set).");
-        gapRecords = meter.CreateCounter<long>("data_analysis_gap_records_total", null, "Offsets in those ranges.");
+            "1 for each source partition that is not being consumed, for example until an operator runs 'analytics positions set'.");
+        gapRecords = meter.CreateCounter<long>("data_analysis_gap_records_total", null, "Offsets that were skipped because of offset gaps, by topic.");
         missingRecords = meter.CreateCounter<long>("data_analysis_missing_records_total", null,
-            "Records that one shard sent to another and that one never saw: must stay at zero.");
+            "Records that one shard forwarded to another shard but that never arrived. This counter must stay at zero.");
         meter.CreateObservableCounter("data_analysis_misrouted_total", () => SumByTopic(misplaced, entry => entry.Topic), null,
-            "Records of a topic keyed by station that were not in their stations' partition, or had another key.");
+            "Records of a topic keyed by station that were not in their station's partition or had a different key.");
         meter.CreateObservableGauge("data_analysis_lag_records", LagByPartition, null,
-            "Records of a partition that the slowest shard has still to process, of partitions that this node reads.");
-        pendingCalls = meter.CreateGauge<long>("data_analysis_owed_calls", null, "Module calls that run or wait for their turn.");
-        pendingSeconds = meter.CreateGauge<double>("data_analysis_owed_seconds", null, "How long the oldest of them has waited.");
+            "Consumer lag of each partition that this node reads: the number of records that the slowest shard has not processed yet.");
+        pendingCalls = meter.CreateGauge<long>("data_analysis_owed_calls", null, "Number of pending module calls, running or queued.");
+        pendingSeconds = meter.CreateGauge<double>("data_analysis_owed_seconds", null, "Age in seconds of the oldest pending module call.");
 
-        checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Time of committing a checkpoint.");
-        checkpointBytes = Numbers("data_analysis_checkpoint_bytes", "Size of a checkpoint.", ByteBuckets);
-        checkpointShards = Numbers("data_analysis_checkpoint_shards", "Shards that one commit covered.", ShardBuckets);
-        checkpointFailures =
-            meter.CreateCounter<long>("data_analysis_checkpoint_failures_total", null, "Checkpoints that did not commit: fenced, unavailable, unknown.");
+        checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
+        checkpointBytes = Numbers("data_analysis_checkpoint_bytes", "Size of each checkpoint commit in bytes.", ByteBuckets);
+        checkpointShards = Numbers("data_analysis_checkpoint_shards", "Number of shards in each checkpoint commit.", ShardBuckets);
+        checkpointFailures = meter.CreateCounter<long>("data_analysis_checkpoint_failures_total", null,
+            "Failed checkpoint commits, by outcome: fenced (the shard has another owner), unavailable (store outage) or unknown (may have committed).");
         shardMoveSeconds = Seconds("data_analysis_shard_move_seconds",
-            "Time of a shard's move: takeover from its assignment until it is read, release from its revocation until its last checkpoint.");
+            "Duration of shard moves in seconds, by kind: takeover (from assignment until consumption starts) or release (from revocation until the "
+            + "final checkpoint).");
         meter.CreateObservableGauge("data_analysis_shard_owned", () => ownedShards.Select(shard => new Measurement<long>(1, Shard(shard.Key))), null,
             "1 for each shard that this node owns.");
         meter.CreateObservableGauge("data_analysis_shard_epoch", () => ownedShards.Select(shard => new Measurement<long>(shard.Value.Value, Shard(shard.Key))),
-            null, "Epoch under which this node owns the shard.");
+            null, "Ownership epoch (fencing token) of each shard that this node owns.");
         meter.CreateObservableCounter("process_cpu_seconds_total", () => Environment.CpuUsage.TotalTime.TotalSeconds, null,
             "User and system CPU time of the process in seconds.");
 

@@ -25,7 +25,7 @@ internal sealed partial class PrometheusText : IDisposable
         listener.InstrumentPublished = (instrument, source) =>
         {
             if (!ReferenceEquals(instrument.Meter, meter)) return;
-            if (!Name().IsMatch(instrument.Name)) throw new ArgumentException($"'{instrument.Name}' is not a name that Prometheus takes.");
+            if (!Name().IsMatch(instrument.Name)) throw new ArgumentException($"'{instrument.Name}' is not a valid Prometheus metric name.");
             var family = new MetricFamily(instrument);
             lock (rendering) families.Add(family);
             source.EnableMeasurementEvents(instrument, family);

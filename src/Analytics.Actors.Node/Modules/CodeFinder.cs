@@ -29,9 +29,9 @@ internal static partial class CodeFinder
         }
 
         var where = options.Folders.Count == 0
-            ? "any folder: the node allows none (code.folders)"
-            : $"{string.Join(" or ", options.Folders)} (code.folders of the node)";
-        throw new ModuleLoadException($"there is no {names[0]} below {where}");
+            ? "any folder, because code.folders in the node configuration is empty"
+            : $"{string.Join(" or ", options.Folders)} (code.folders in the node configuration)";
+        throw new ModuleLoadException($"{names[0]} was not found in {where}");
     }
 
     /// <summary>The interpreter that runs a module.</summary>
@@ -39,22 +39,22 @@ internal static partial class CodeFinder
     /// <exception cref="ModuleLoadException">It is not allowed, or not there.</exception>
     public static string FindPython(string? wanted, CodeOptions options)
     {
-        if (options.Pythons.Count == 0) throw new ModuleLoadException("the node allows no Python (code.pythons)");
+        if (options.Pythons.Count == 0) throw new ModuleLoadException("the node allows no Python interpreter (code.pythons is empty)");
         var allowed = wanted is null ? options.Pythons[0]
             : options.Pythons.FirstOrDefault(python => python == wanted || Path.GetFileName(python.TrimEnd('/')) == wanted)
             ?? (wanted.Split('/').Any(part => part is "" or "..")
                 ? null
                 : options.Folders.Select(folder => Path.Combine(folder, wanted)).FirstOrDefault(Directory.Exists))
             ?? throw new ModuleLoadException(
-                $"python \"{wanted}\" is none that the node allows (code.pythons: {string.Join(", ", options.Pythons)}), and no virtual environment below "
-                    + $"its folders");
+                $"python \"{wanted}\" is neither an allowed interpreter (code.pythons: {string.Join(", ", options.Pythons)}) nor a virtual environment "
+                + "in one of code.folders");
         IEnumerable<string> candidates = Directory.Exists(allowed) ? [Path.Combine(allowed, "bin", "python3"), Path.Combine(allowed, "bin", "python")]
             : allowed.Contains('/', StringComparison.Ordinal) ? [allowed]
             : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
                 .Select(folder => Path.Combine(folder, OperatingSystem.IsWindows() ? $"{allowed}.exe" : allowed));
         return candidates.FirstOrDefault(File.Exists)
             ?? throw new ModuleLoadException(
-                $"there is no Python at \"{allowed}\": install one (3.9 or later), or name it in the node's configuration (code.pythons)");
+                $"Python was not found at \"{allowed}\". Install Python 3.9 or later, or set code.pythons in the node configuration");
     }
 
     /// <summary>Settings with <c>${NAME}</c> replaced by that environment variable.</summary>
@@ -76,7 +76,7 @@ internal static partial class CodeFinder
                 && VariableForm().Match(value.GetValue<string>()) is { Success: true } match:
                     var name = match.Groups[1].Value;
                     if (!options.Variables.Contains(name))
-                        throw new ModuleLoadException($"{path}: the environment variable {name} is none that the node allows (code.variables)");
+                        throw new ModuleLoadException($"{path}: the environment variable {name} is not listed in code.variables of the node configuration");
                     return Environment.GetEnvironmentVariable(name) ?? throw new ModuleLoadException($"{path}: the environment variable {name} is not set");
                 default:
                     return node?.DeepClone();

@@ -46,20 +46,20 @@ internal static class ModuleAssembly
             {
                 var isHidden = typeof(IModule).IsAssignableFrom(other);
                 throw new ModuleLoadException(
-                    $"{typeName} {(isHidden ? "must be public, and no abstract class" : $"does not implement {typeof(IModule).FullName}")}");
+                    $"{typeName} {(isHidden ? "must be public and must not be abstract" : $"does not implement {typeof(IModule).FullName}")}");
             }
 
             var names = modules.Select(module => module.FullName!).ToList();
             throw new ModuleLoadException(
-                $"{path} has no type {typeName}{(names.Count == 0 ? ", and no module at all" : NearestName.Suggest(typeName, names))}");
+                $"{path} contains no type {typeName}{(names.Count == 0 ? " and no other module" : NearestName.Suggest(typeName, names))}");
         }
 
         if (type.GetConstructors() is not [{ } constructor] || constructor.GetParameters().Length > 1)
-            throw new ModuleLoadException($"{typeName} must have one public constructor, without parameters or with one: its settings");
+            throw new ModuleLoadException($"{typeName} must have exactly one public constructor, with no parameters or with one parameter for its settings");
         if (constructor.GetParameters() is not [{ } parameter])
             return settings is null or "{}"
                 ? [(IModule)constructor.Invoke([])]
-                : throw new ModuleLoadException($"settings: {typeName} takes none: its constructor has no parameter");
+                : throw new ModuleLoadException($"settings: {typeName} accepts no settings because its constructor has no parameter");
         return [(IModule)constructor.Invoke(
             [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>())])];
     })[0];
@@ -77,7 +77,7 @@ internal static class ModuleAssembly
         catch (Exception problem) when (problem is not ModuleLoadException)
         {
             var cause = problem is TargetInvocationException { InnerException: { } inner } ? inner : problem;
-            throw new ModuleLoadException($"{path}: cannot be loaded as modules: {cause.Message}", cause);
+            throw new ModuleLoadException($"{path}: cannot load modules from this assembly: {cause.Message}", cause);
         }
     }
 
@@ -94,7 +94,7 @@ internal static class ModuleAssembly
             var known = SettingsForm.GetTypeInfo(type).Properties.Select(property => property.Name).ToList();
             var unknown = given.Select(member => member.Key).FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase));
             if (unknown is not null && known.Count > 0)
-                throw new ModuleLoadException($"settings.{unknown}: the module knows no such setting{NearestName.Suggest(unknown, known)}");
+                throw new ModuleLoadException($"settings.{unknown}: unknown setting{NearestName.Suggest(unknown, known)}");
             foreach (var (name, table) in tables.Where(table => known.Contains(table.Key) && !given.ContainsKey(table.Key)))
                 given[name] = JsonSerializer.SerializeToNode(table);
             return given.Deserialize(type, SettingsForm)!;

@@ -55,10 +55,10 @@ public sealed class ModuleCatalog
     {
         ArgumentNullException.ThrowIfNull(module);
         if (string.IsNullOrWhiteSpace(module.Name))
-            throw new ArgumentException($"{module.GetType().FullName} has no name; a module's name is the one under which the pipeline declares it",
+            throw new ArgumentException($"{module.GetType().FullName} has no name. Set Name to the name under which the pipeline declares the module.",
                 nameof(module));
         if (modules.ContainsKey(module.Name) && !builtIn.Remove(module.Name))
-            throw new ArgumentException($"two modules are named \"{module.Name}\": {modules[module.Name].GetType().FullName} and {module.GetType().FullName}",
+            throw new ArgumentException($"Two modules are named \"{module.Name}\": {modules[module.Name].GetType().FullName} and {module.GetType().FullName}.",
                 nameof(module));
         modules[module.Name] = module;
         return this;
@@ -76,7 +76,7 @@ public sealed class ModuleCatalog
         {
             var types = ModuleAssembly.ModulesOf(assembly).Where(type => type.GetConstructor(Type.EmptyTypes) is not null).ToList();
             if (types.Count == 0)
-                throw new ModuleLoadException($"{path}: holds no public type that implements {typeof(IModule).FullName} and has a parameterless constructor");
+                throw new ModuleLoadException($"{path}: has no public type that implements {typeof(IModule).FullName} and has a parameterless constructor");
             return [.. types.Select(type => (IModule)Activator.CreateInstance(type)!)];
         });
     }

@@ -66,7 +66,7 @@ internal sealed class ModuleLoader(
         ModuleConfiguration module;
         lock (gate)
         {
-            if (!modules.TryGetValue(name, out var known)) return "it has no \"code\" that could have changed";
+            if (!modules.TryGetValue(name, out var known)) return "the module has no \"code\" in the pipeline, so there is nothing to reload";
             module = known.Made;
         }
 
@@ -155,7 +155,7 @@ internal sealed class ModuleLoader(
         }
         catch (ModuleLoadException wrong)
         {
-            warn($"module {module.Name} does not run: {wrong.Message}");
+            warn($"Module {module.Name} is not running: {wrong.Message}");
             return new MissingModule(module.Name, wrong.Message);
         }
     }

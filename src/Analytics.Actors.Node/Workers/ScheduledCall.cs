@@ -47,7 +47,7 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
     {
         if (IsTimedOut || Overdue(time) < TimeSpan.Zero) return false;
         IsTimedOut = true;
-        answer(order, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"no answer within {order.Module.CallTimeoutMs} ms"), Elapsed(time), false));
+        answer(order, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {order.Module.CallTimeoutMs} ms"), Elapsed(time), false));
         return true;
     }
 

@@ -274,11 +274,11 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     // What becomes of a call that ran when its process ended; false: it is simply repeated.
     private bool IsSettled(Slot slot, WorkerCall call, string how, WorkerExit end)
     {
-        if (call.IsDropped || call.IsTimedOut) Fail(call, "nobody wants its answer any more");
+        if (call.IsDropped || call.IsTimedOut) Fail(call, "the call was canceled or has timed out");
         // Whose fault it was is known: another call's.
         else if (slot.IsHung) return false;
         else if (call.IsSuspect && !(end == WorkerExit.Killed && ++call.Kills < MaxKills))
-            Fail(call, $"its worker process died{(end == WorkerExit.Memory ? " for want of memory" : "")}: {how}");
+            Fail(call, $"the worker process {(end == WorkerExit.Memory ? "ran out of memory" : "died")}: {how}");
         else
         {
             call.IsSuspect = true;
@@ -303,7 +303,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             }
         }
 
-        failure = slot.Reason ?? $"its worker processes die one after the other: {how}";
+        failure = slot.Reason ?? $"its worker processes keep crashing: {how}";
         failures++;
         pausedAt = time.GetTimestamp();
         loaded.TrySetResult(failure);

@@ -52,24 +52,25 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
 
     public void Died(int process, string how, int running) =>
         Note("died", true,
-            $"worker process {process} of module {module} died: {how}"
-                + (running == 0 ? "" : running == 1 ? "; the call that it ran is repeated" : $"; the {running} calls that it ran are repeated"));
+            $"Worker process {process} of module {module} died."
+            + (running == 0 ? "" : running == 1 ? " Its running call is retried." : $" Its {running} running calls are retried.")
+            + $" Cause: {how}");
 
     public void Hung(int process, string station, TimeSpan after) =>
         Note("hung", true,
-            $"worker process {process} of module {module} was ended: its call for station {station} still ran after {after.TotalSeconds:0.0} s; calls "
-                + $"beside it are repeated");
+            $"Worker process {process} of module {module} was killed because its call for station {station} was still running after "
+            + $"{after.TotalSeconds:0.0} s. Its other calls are retried.");
 
     public void TooLarge(int process, long held, long most) =>
         Note("large", true,
-            $"worker process {process} of module {module} is replaced: it holds {held / 1_048_576} MB, more than the {most / 1_048_576} MB that its pool, "
-                + $"or the memory that is left, allows");
+            $"Worker process {process} of module {module} is being replaced. It uses {held / 1_048_576} MB, which exceeds the {most / 1_048_576} MB that "
+            + "its pool limit or the available memory allows.");
 
     public void Unavailable(string reason, TimeSpan pause) =>
-        warn($"module {module} does not run: {reason}; tried again in {pause.TotalSeconds:0} s");
+        warn($"Module {module} is not running; retrying in {pause.TotalSeconds:0} s. Cause: {reason}");
 
     public void Forked(int process) =>
-        Note("forks", false, $"module {module} forks (process {process}): its children answer no calls, and end with their worker");
+        Note("forks", false, $"Module {module} forks in worker process {process}. Its child processes handle no calls and stop with their worker.");
 
     public void Printed(int process, string line)
     {
@@ -80,7 +81,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         }
 
         logger.ModuleOutput(module, process, line);
-        Note("prints", null, $"module {module} prints: analytics log tail has the lines (ModuleOutput)");
+        Note("prints", null, $"Module {module} prints output. Read it with \"analytics log tail\" (event ModuleOutput).");
     }
 
     /// <param name="isWarning">Each time; false: the first time in a while; null: never, the log has it.</param>

@@ -76,7 +76,7 @@ internal static class WorkerMessages
                 var header = buffer.AsSpan(begin);
                 var length = BinaryPrimitives.ReadUInt32LittleEndian(header[9..]);
                 if (header[0] > (byte)WorkerReply.Forked || length > PayloadMax)
-                    throw new InvalidDataException("the worker's pipe holds something that is no message");
+                    throw new InvalidDataException("the worker wrote an invalid message to its pipe");
                 needed = ReplyHeaderBytes + (int)length;
                 if (end - begin < needed) break;
                 messages.Add(

@@ -145,7 +145,7 @@ internal sealed partial class WorkerProcess : IWorker
         catch (Exception failure)
         {
             // Whatever it was (a result too large for the memory, say): it ends the worker, not the node.
-            how = process is null ? $"{start.FileName} cannot be started: {failure.Message}" : failure.Message;
+            how = process is null ? $"cannot start {start.FileName}: {failure.Message}" : failure.Message;
             Kill();
         }
         finally
@@ -172,14 +172,15 @@ internal sealed partial class WorkerProcess : IWorker
     private string Describe(Process ended)
     {
         var code = ended.ExitCode;
-        var how = code == 0 ? "it ended by itself" : code > SignalBase ? $"it was ended by signal {code - SignalBase}{NameOf(code - SignalBase)}"
-            : $"it ended with exit code {code}";
-        lock (lastLines) return lastLines.Count == 0 ? how : $"{how}; it last wrote: {string.Join(" | ", lastLines)}";
+        var how = code == 0 ? "the process exited with code 0"
+            : code > SignalBase ? $"the process was terminated by signal {code - SignalBase}{NameOf(code - SignalBase)}"
+            : $"the process exited with code {code}";
+        lock (lastLines) return lastLines.Count == 0 ? how : $"{how}; last output: {string.Join(" | ", lastLines)}";
     }
 
     private static string NameOf(int signal) => signal switch
     {
-        6 => " (abort)", 9 => " (kill: by hand, or for want of memory)", 11 => " (segmentation fault)", 15 => " (terminate)", _ => "",
+        6 => " (abort)", 9 => " (killed manually or out of memory)", 11 => " (segmentation fault)", 15 => " (terminate)", _ => "",
     };
 
     private void Write(Stream stream)

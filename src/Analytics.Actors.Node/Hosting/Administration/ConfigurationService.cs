@@ -43,12 +43,12 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         if (pipeline is null || problems.Count > 0) return new PlannedConfiguration(current.Number, null, problems, []);
         // One that this binary does not read any more cannot be compared with.
         var from = versions.Parse(current);
-        var warnings = node.Modules.WithoutCode(pipeline).Select(module => $"module {module} has no code on {node.Options.NodeId}: it would answer nothing")
-            .ToList();
+        var warnings = node.Modules.WithoutCode(pipeline)
+            .Select(module => $"Module {module} has no code on {node.Options.NodeId} and would produce no results.").ToList();
         warnings.AddRange(pipeline.Warnings.Select(doubt => $"{doubt.Path}: \"{doubt.Value}\" {doubt.Rule}"));
         warnings.AddRange(
             pipeline.SourceTopics.Where(topic => topic.OutputOf is not null)
-                .Select(topic => $"results are read back from {topic.Name}: {pipeline.ConsumeReason(topic)}"));
+                .Select(topic => $"Results are consumed again from output topic {topic.Name}: {pipeline.ConsumeReason(topic)}"));
         var plan = ConfigurationPlan.Of(from, pipeline);
         if (plan.Refused.Count > 0) return new PlannedConfiguration(current.Number, plan, [], warnings);
         var (refused, notes) = await topics.PlanAsync(from, pipeline).ConfigureAwait(false);
@@ -64,7 +64,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         {
             var there = await connections.Lookup.PartitionCountsAsync().ConfigureAwait(false);
             return [.. added.Where(topic => !there.ContainsKey(topic))
-                .Select(topic => $"topic {topic} is not there yet: it is read from its first record on when it comes")];
+                .Select(topic => $"Topic {topic} does not exist yet. Once it is created, it will be read from its first record.")];
         }
         catch (BrokerUnavailableException)
         {

@@ -72,7 +72,7 @@ internal sealed class DeadLetterService : IDisposable
     /// <param name="forward">Forwards dead letters of other nodes' shards to their owners. If null, those dead letters are rejected.</param>
     public async Task<DeadLetterReceipt> ExecuteAsync(DeadLetterRequest order, DeadLetterForward? forward, CancellationToken cancellation)
     {
-        logger.DeadLettersOrdered(order.By, order.State, order.Ids is { } ids ? string.Join(", ", ids) : $"up to {order.Limit} of {order.Filter}");
+        logger.DeadLettersOrdered(order.By, order.State, order.Ids is { } ids ? string.Join(", ", ids) : $"up to {order.Limit} that match {order.Filter}");
         await ordering.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
@@ -104,7 +104,7 @@ internal sealed class DeadLetterService : IDisposable
             {
                 if (shard.Key.Value >= desk.shardsEver)
                 {
-                    foreach (var id in shard) refused.Add(($"{id}", $"the shards are 0 to {desk.shardsEver - 1}"));
+                    foreach (var id in shard) refused.Add(($"{id}", $"The shard in this id does not exist. Shards are numbered 0 to {desk.shardsEver - 1}."));
                     continue;
                 }
 
@@ -120,7 +120,7 @@ internal sealed class DeadLetterService : IDisposable
                     foreach (var id in some)
                     {
                         if (await desk.FindAsync(id, cancellation).ConfigureAwait(false) is { } letter) found.Add(letter);
-                        else refused.Add(($"{id}", "there is no such letter (any more)"));
+                        else refused.Add(($"{id}", "The dead letter does not exist or has expired."));
                     }
 
                     await CloseAsync(shard.Key, epoch, found, cancellation).ConfigureAwait(false);
@@ -174,9 +174,9 @@ internal sealed class DeadLetterService : IDisposable
             foreach (var letter in found)
             {
                 var why = letter.State != DeadLetterState.Open
-                    ? $"it was {letter.State.ToString().ToLowerInvariant()} at {DateTimeOffset.FromUnixTimeMilliseconds(letter.ChangedMs):u} "
-                        + $"by {letter.ChangedBy}"
-                    : order.State == DeadLetterState.Replayed ? desk.CheckReplay(letter.Letter) is { } reason ? $"cannot be replayed: {reason}" : null
+                    ? $"The dead letter was already {letter.State.ToString().ToLowerInvariant()} at "
+                        + $"{DateTimeOffset.FromUnixTimeMilliseconds(letter.ChangedMs):u} by {letter.ChangedBy}."
+                    : order.State == DeadLetterState.Replayed && desk.CheckReplay(letter.Letter) is { } reason ? $"The dead letter cannot be replayed: {reason}"
                     : null;
                 if (why is null) letters.Add(letter.Letter);
                 else refused.Add(($"{letter.Id}", why));
@@ -192,7 +192,7 @@ internal sealed class DeadLetterService : IDisposable
                 {
                     foreach (var letter in letters)
                         refused.Add(($"{letter.Id}",
-                            $"its shard did not confirm it within {CommitLimit.TotalSeconds:0} s; look again, and repeat the order if it is still open"));
+                            $"The shard did not confirm the request within {CommitLimit.TotalSeconds:0} s. Retry if the dead letter is still open."));
                     return false;
                 }
 
@@ -203,7 +203,7 @@ internal sealed class DeadLetterService : IDisposable
             {
                 var id = letter.Id!.Value;
                 if ((await desk.store.FindDeadLetterAsync(id, cancellation).ConfigureAwait(false))?.State == order.State) done.Add(id);
-                else refused.Add(($"{id}", "somebody else closed it meanwhile, or it has been kept long enough; look again"));
+                else refused.Add(($"{id}", "Another request closed the dead letter in the meantime, or it expired. Check its state."));
             }
 
             return true;
@@ -234,9 +234,9 @@ internal sealed class DeadLetterService : IDisposable
             var shard = CloserOf(writer);
             var owner = (await desk.store.OwnerAsync(shard, cancellation).ConfigureAwait(false)).Name;
             var own = desk.nodeId;
-            var why = owner == own ? $"shard {shard} is on its way to this node, or has as much in hand as it may; try again"
-                : owner.Length == 0 ? $"shard {shard} is owned by no node; try again when it is"
-                : $"shard {shard} is owned by {owner}, not by {own}";
+            var why = owner == own ? $"Shard {shard} is still moving to this node, or is under backpressure. Try again."
+                : owner.Length == 0 ? $"Shard {shard} has no owner. Try again after a node has taken it over."
+                : $"Shard {shard} is owned by {owner}, not by {own}.";
             if (forward is not null && owner != own && owner.Length > 0)
             {
                 if (await forward(owner, order with { Ids = ids, Filter = new DeadLetterFilter(State: DeadLetterState.Open) })
@@ -247,7 +247,7 @@ internal sealed class DeadLetterService : IDisposable
                     return true;
                 }
 
-                why = $"shard {shard} is owned by {owner}, which does not answer; look again, and repeat the order if it is still open";
+                why = $"Shard {shard} is owned by {owner}, which is not responding. Retry if the dead letter is still open.";
             }
 
             foreach (var id in ids) refused.Add(($"{id}", why));

@@ -24,12 +24,13 @@ internal sealed class PositionSetter(CurrentSettings current, ICheckpointStore s
         var settings = current.Value;
         var sources = settings.Pipeline.SourceTopics.Select(source => source.Name).ToList();
         if (!sources.Contains(topic))
-            throw new PositionRefusedException($"topic {topic} is not read: name one of {string.Join(", ", sources.Order(StringComparer.Ordinal))}");
+            throw new PositionRefusedException($"Topic {topic} is not a source topic. Use one of: {string.Join(", ", sources.Order(StringComparer.Ordinal))}.");
         if (!(await lookup.PartitionCountsAsync().ConfigureAwait(false)).TryGetValue(topic, out var count))
-            throw new PositionRefusedException($"topic {topic} does not exist");
+            throw new PositionRefusedException($"Topic {topic} does not exist.");
         if (settings.IsKeyed(topic) && count != settings.ShardCount)
             throw new PositionRefusedException(GapMessages.PartitionMismatch(topic, settings.ShardCount, count));
-        if (partition is { } given && (given < 0 || given >= count)) throw new PositionRefusedException($"topic {topic} has the partitions 0 to {count - 1}");
+        if (partition is { } given && (given < 0 || given >= count))
+            throw new PositionRefusedException($"Topic {topic} has no partition {given}. Its partitions are 0 to {count - 1}.");
 
         var chosen = (partition is { } one ? [one] : Enumerable.Range(0, count)).Select(number => new TopicPartition(topic, number)).ToList();
         var stored = (await store.UpdateSourcesAsync([], CancellationToken.None).ConfigureAwait(false)).ToDictionary(row => row.Partition);
@@ -56,6 +57,7 @@ internal sealed class PositionSetter(CurrentSettings current, ICheckpointStore s
         var late = rows.Where(row => !answer.Contains(row)).Select(row => row.Partition.ToString()).ToList();
         return late.Count == 0
             ? rows
-            : throw new PositionRefusedException($"somebody else has just changed {string.Join(", ", late)}: look at positions show, and set them again");
+            : throw new PositionRefusedException(
+                $"The positions of {string.Join(", ", late)} were changed concurrently. Check them with \"analytics positions show\" and set them again.");
     }
 }

@@ -29,15 +29,16 @@ internal sealed class StationService(NodeOptions options, LoopMailbox shards, IC
             return new StationReceipt(shard, outcome, outcome switch
             {
                 StationCommandOutcome.Done => "",
-                StationCommandOutcome.UnknownStation => $"there is no station \"{station}\"",
-                StationCommandOutcome.NotCarriedOut => $"shard {shard} has just been given to another owner; nothing was done, order it again",
-                _ => $"shard {shard} changed hands before it was known whether this was done: look at the station, and order it again if need be",
+                StationCommandOutcome.UnknownStation => $"Station \"{station}\" was not found. Check the id with \"analytics stations\".",
+                StationCommandOutcome.NotCarriedOut => $"Shard {shard} has just moved to another node, so the command was not executed. Try again.",
+                _ => $"Shard {shard} moved to another node before the command was confirmed. Check the station and repeat the command if necessary.",
             });
         }
         catch (TimeoutException)
         {
             return new StationReceipt(shard, StationCommandOutcome.Unknown,
-                $"no checkpoint was made within {CommitLimit.TotalSeconds:0} s; it is done as soon as the database takes one: look at the station");
+                $"No checkpoint was committed within {CommitLimit.TotalSeconds:0} s. The command takes effect with the next checkpoint that the database "
+                + "accepts. Check the station later.");
         }
     }
 
@@ -45,7 +46,8 @@ internal sealed class StationService(NodeOptions options, LoopMailbox shards, IC
     {
         var owner = await store.OwnerAsync(shard, CancellationToken.None).ConfigureAwait(false);
         return owner.Name == options.NodeId
-            ? $"shard {shard} is on its way to this node; try again"
-            : $"shard {shard} is owned by {(owner.Name.Length == 0 ? "no node" : owner.Name)}, not by {options.NodeId}; order it there (--address)";
+            ? $"Shard {shard} is still moving to this node. Try again."
+            : $"Shard {shard} is owned by {(owner.Name.Length == 0 ? "no node" : owner.Name)}, not by {options.NodeId}. "
+                + "Send the command to its owner with --address.";
     }
 }

@@ -45,7 +45,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     public async Task<string?> ReloadAsync(string module, string by, ModulePool pool)
     {
         var problem = await loader.ReloadAsync(module).ConfigureAwait(false);
-        logger.ModuleReloaded(module, by, problem is null ? "" : $": it stays as it was: {problem}");
+        logger.ModuleReloaded(module, by, problem is null ? "" : $" The reload failed, and the module is unchanged: {problem}");
         // Of the pipeline that was taken up last: another one may be on its way.
         if (problem is null) pool.Use(Use(pipeline!));
         return problem;

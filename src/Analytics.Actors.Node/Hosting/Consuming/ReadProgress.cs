@@ -9,7 +9,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams, SourceOpener? opener, Func<ShardSettings> settings)
 {
     /// <summary>Of a node that has not started: it has read nothing.</summary>
-    public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("the node has not started"));
+    public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("The node has not started."));
 
     /// <summary>
     /// How far the cluster has read source partitions, as this node has them to tell: each by the node of the shard that

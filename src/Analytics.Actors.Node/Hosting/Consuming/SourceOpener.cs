@@ -34,7 +34,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The reason that is reported for a partition whose broker is unavailable.</summary>
-    public const string BrokerUnavailable = "its broker does not answer; it is asked again";
+    public const string BrokerUnavailable = "The partition's broker is not responding; retrying.";
 
     // After so many looks a partition that could not be opened is told of, and asked for less often.
     private const int QuickMisses = 25;
@@ -169,7 +169,7 @@ internal sealed class SourceOpener : IAsyncDisposable
             catch (Exception unfit)
             {
                 // Partitions that nobody opens would never be read: told, and tried again.
-                observer.Warn($"sources could not be opened: {unfit.Message}");
+                observer.Warn($"Cannot open the source partitions; retrying. Cause: {unfit.Message}");
                 misses = Math.Max(misses, QuickMisses);
             }
 
@@ -335,7 +335,7 @@ internal sealed class SourceOpener : IAsyncDisposable
                     with { Incarnation = incarnation, Next = begin, TopicId = facts.TopicId };
                 return new ResumePoint(restarted with { LastTimestampMs = -1, LastChecksum = 0, IsSeekRequested = false }, facts, Gap: reason);
             case var other:
-                throw new InvalidOperationException($"no way to carry out {other}");
+                throw new InvalidOperationException($"Unsupported resume decision: {other}.");
         }
     }
 
@@ -363,7 +363,8 @@ internal sealed class SourceOpener : IAsyncDisposable
         // Version 0 is that of a store without any.
         var pipeline = version == 0 ? settings.Pipeline : await versions.ReadOldAsync(version, stopping.Token).ConfigureAwait(false)
             ?? throw new ConfigurationRefusedException(
-                $"records were taken apart by configuration version {version}, which the store does not have (a restored backup?): apply it again");
+                $"Records were decoded with configuration version {version}, which is not in the store. The store may have been restored from a backup. "
+                + "Apply that configuration again.");
         known[version] = settings with { Pipeline = pipeline, ConfigurationVersion = version };
     }
 

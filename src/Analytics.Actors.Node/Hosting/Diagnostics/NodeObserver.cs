@@ -60,11 +60,11 @@ internal sealed class NodeObserver : IDisposable
 
     /// <summary>Somebody applied a version through this node.</summary>
     public void ConfigurationApplied(long version, string by, string comment) => logger.ConfigurationApplied(
-        version, by, comment.Length == 0 ? "" : $": {comment}");
+        version, by, comment.Length == 0 ? "." : $": {comment}");
 
     /// <summary>The node takes a version of the configuration over.</summary>
     public void ConfigurationTakenOver(ConfigurationVersion version) => logger.ConfigurationTakenOver(
-        version.Number, version.By, version.Comment.Length == 0 ? "" : $": {version.Comment}");
+        version.Number, version.By, version.Comment.Length == 0 ? "." : $": {version.Comment}");
 
     private static Dictionary<string, IReadOnlyList<(string Module, string Topic)>> DependenciesOf(PipelineConfiguration pipeline) =>
         pipeline.Modules.Values.ToDictionary(
@@ -116,7 +116,9 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case BatchTimedOut timedOut:
                     Metrics.BatchEnded(timedOut.Module, timedOut: true, timedOut.Results);
-                    AddProblem("batch-timeout", "", $"{timedOut.BatchId} of {timedOut.Module}: {timedOut.Results} of {timedOut.Expected} stations");
+                    AddProblem("batch-timeout", "",
+                        $"Batch {timedOut.BatchId} of module {timedOut.Module} timed out with results from {timedOut.Results} of "
+                        + $"{timedOut.Expected} stations.");
                     logger.BatchTimedOut(timedOut.BatchId, timedOut.Module, timedOut.Results, timedOut.Expected);
                     break;
                 case Uploaded uploaded:
@@ -139,7 +141,7 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case RecordMissing missing:
                     Metrics.RecordsMissing(missing.Source.Topic, 1);
-                    AddProblem("record-missing", "", $"shard {missing.Shard} never got offset {missing.Offset} of {missing.Source}");
+                    AddProblem("record-missing", "", $"Shard {missing.Shard} never received offset {missing.Offset} of {missing.Source}.");
                     logger.RecordMissing(missing.Shard, missing.Offset, missing.Source);
                     break;
                 case BatchRevised revised:
@@ -148,7 +150,8 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case BatchEvicted forgotten:
                     Metrics.BatchForgotten();
-                    AddProblem("batch-forgotten", "", $"{forgotten.BatchId} of {forgotten.Module}: too many batches wait for late answers");
+                    AddProblem("batch-forgotten", "",
+                        $"Batch {forgotten.BatchId} of module {forgotten.Module} was evicted because too many batches are waiting for late outcomes.");
                     logger.BatchForgotten(forgotten.BatchId, forgotten.Module);
                     break;
                 case RecordMisplaced misplaced:
@@ -253,13 +256,13 @@ internal sealed class NodeObserver : IDisposable
         if (reason == StoreFailure) return;
         StoreFailure = reason;
         AddProblem("store", "",
-            failure == CheckpointFailure.Unavailable ? $"a checkpoint was not taken: {reason}" : $"whether a checkpoint was taken is not known: {reason}");
+            failure == CheckpointFailure.Unavailable ? $"A checkpoint failed: {reason}" : $"A checkpoint may or may not have been committed: {reason}");
     }
 
     public void TookOver(ShardId shard, string? failure)
     {
         StoreFailure = failure;
-        if (failure is not null) AddProblem("store", "", $"shard {shard} could not be taken over: {failure}");
+        if (failure is not null) AddProblem("store", "", $"Cannot take over shard {shard}: {failure}");
     }
 
     /// <summary>A shard is taken over and read, so long after its assignment.</summary>
@@ -277,7 +280,7 @@ internal sealed class NodeObserver : IDisposable
         var (shard, inOrder) = (release.Shard, release.IsGraceful);
         var isUnfinished = release.CallsUnfinished + release.OutputsUnsent > 0;
         if (isUnfinished) Warn(ShardMoveTracker.Explain(release));
-        logger.ShardReleased(shard, inOrder ? "in order" : "without a last checkpoint");
+        logger.ShardReleased(shard, inOrder ? "gracefully" : "without a final checkpoint");
         if (!wasRunning) return;
         if (inOrder && took is { } elapsed) Metrics.ShardMoved("release", elapsed.TotalSeconds);
         ReportEvent(inOrder ? "released" : "lost", shard, inOrder ? took : null,
@@ -286,7 +289,7 @@ internal sealed class NodeObserver : IDisposable
 
     public void ShardFenced(ShardId shard, Epoch epoch)
     {
-        AddProblem("warning", "", $"shard {shard} was fenced in epoch {epoch}");
+        AddProblem("warning", "", $"Shard {shard} was fenced in epoch {epoch}.");
         logger.ShardFenced(shard, epoch);
         ReportEvent("fenced", shard, null, $"epoch {epoch}");
     }
@@ -301,10 +304,9 @@ internal sealed class NodeObserver : IDisposable
         if (misplacedLogMs.TryGetValue(topic, out var toldMs) && nowMs - toldMs is >= 0 and < 60_000) return;
         misplacedLogMs[topic] = nowMs;
         var count = Metrics.MisplacedByPartition.Sum(partition => partition.Key.Topic == topic ? partition.Value : 0);
-        var text = $"{topic} is declared as keyed by station, and {count} records were not in their station's partition, or had "
-            + $"another key, since the start; "
-            + $"the last one is offset {record.Offset} of {record.Partition}. They are applied all the same, at the cost of a way through another log: let "
-            + $"the producer use the station id as the key, and Kafka's own partitioner (murmur2)";
+        var text = $"Topic {topic} is declared as keyed by station, but {count} records since startup were in the wrong partition or had a different key. "
+            + $"The latest is offset {record.Offset} of {record.Partition}. These records are still applied, but forwarding them is slower. "
+            + "Configure the producer to use the station id as the key and the murmur2 partitioner (the default of Kafka's Java client).";
         AddProblem("misplaced", "", text);
         logger.RecordMisplaced(text);
     }
@@ -317,7 +319,9 @@ internal sealed class NodeObserver : IDisposable
         var partition = opened.Partition;
         if (row.IsStopped)
         {
-            PartitionStopped(partition, $"{row.GapReason}; a shard stands at {row.GapFrom} and its outOfRange says stop. {HowToSet(partition.Topic)}");
+            PartitionStopped(partition,
+                $"A shard is at offset {row.GapFrom}, which is out of range, and the topic's outOfRange policy is \"stop\" ({row.GapReason.TrimEnd('.')}). "
+                + HowToSet(partition.Topic));
             return;
         }
 
@@ -346,12 +350,12 @@ internal sealed class NodeObserver : IDisposable
     {
         // A recreated topic begins below the position: what is lost of the old one, nobody knows.
         Metrics.GapSkipped(partition.Topic, reason, from < 0 ? 0 : Math.Max(0, to - from));
-        AddProblem("gap", "", $"{partition} goes on at {to} instead of {from}: {text}");
-        ReportEvent("gap", null, null, $"{partition} goes on at {to} instead of {from}: {text}");
+        AddProblem("gap", "", $"Partition {partition} resumes at offset {to} instead of {from}: {text}");
+        ReportEvent("gap", null, null, $"{partition} resumes at offset {to} instead of {from}: {text}");
         logger.Gap(partition, to, from, text);
     }
 
-    public static string HowToSet(string topic) => $"Say where to go on: analytics positions set {topic} --to earliest|latest|TIME";
+    public static string HowToSet(string topic) => $"To choose where to resume, run: analytics positions set {topic} --to earliest|latest|TIME";
 
     public void Warn(string text)
     {
@@ -384,7 +388,7 @@ internal sealed class NodeObserver : IDisposable
         }
 
         if (ended.IsFinal) Issues.Add(ended.Station, ended.Module, StationIssue.Call, ended.Reason);
-        var again = ended.IsFinal ? "" : ", it is tried again";
+        var again = ended.IsFinal ? "" : " (retrying)";
         AddProblem(ended.Outcome == CallOutcomeKind.Timeout ? "call-timeout" : StationIssue.Call, ended.Station, $"{ended.Module}: {ended.Reason}{again}");
         logger.CallFailed(ended.Module, ended.Station, ended.Reason, again);
     }

@@ -31,7 +31,7 @@ internal sealed class WarningLog(TimeProvider time, Action<string> tell) : IDisp
         List<string> all;
         lock (gate)
         {
-            all = [.. gathered.Select(alike => $"topic {alike.Key.Topic}: {WindowWarnings.Format(alike.Value.Count, alike.Value.What)}")];
+            all = [.. gathered.Select(alike => $"Topic {alike.Key.Topic}: {WindowWarnings.Format(alike.Value.Count, alike.Value.What)}")];
             gathered.Clear();
             timer?.Dispose();
             timer = null;

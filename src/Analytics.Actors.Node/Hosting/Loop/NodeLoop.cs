@@ -122,17 +122,17 @@ internal sealed class NodeLoop : IShardOwner
 
     private async Task<IReadOnlyList<string>> DescribeHeldAsync()
     {
-        const string Next = "its next owner goes on from the last checkpoint";
+        const string Next = "processing resumes from the last checkpoint on the next owner";
         try
         {
             return await mailbox.Ask(node => node.Phases.Select(slot => (IReadOnlyList<string>)(node.Find(slot.Shard) is { } shard
-                ? [$"shard {slot.Shard} was not released: {shard.Calls.RunningCount} calls still run, {shard.Outputs.Outbox.Count} outputs wait; {Next}"]
-                : [$"shard {slot.Shard} was not released: its takeover was under way"])).SelectMany(line => line).ToList())
+                ? [$"shard {slot.Shard} was not released ({shard.Calls.RunningCount} calls running, {shard.Outputs.Outbox.Count} outputs pending); {Next}"]
+                : [$"shard {slot.Shard} was not released because its takeover was still in progress"])).SelectMany(line => line).ToList())
                 .WaitAsync(TimeSpan.FromSeconds(1), time).ConfigureAwait(false);
         }
         catch (Exception ended) when (ended is TimeoutException or OperationCanceledException)
         {
-            return [$"shards were not released, because their loop does not answer; {Next.Replace("its", "their", StringComparison.Ordinal)}"];
+            return [$"the shards were not released because the shard loop is not responding; {Next}"];
         }
     }
 
@@ -290,7 +290,7 @@ internal sealed class NodeLoop : IShardOwner
             case ReadConfiguration: configurations.Refresh(); break;
             case ShardFenced fenced: moves.Fenced(fenced); break;
             case Warn warn: observer.Warn(warn.Text); break;
-            default: throw new InvalidOperationException($"no way to carry out {effect}");
+            default: throw new InvalidOperationException($"Unsupported effect: {effect}.");
         }
     }
 
@@ -329,7 +329,7 @@ internal sealed class NodeLoop : IShardOwner
             // Without this check, the two sides of a network partition would keep taking the shard from each other.
             if (moves.WasFenced(shard) && !await cluster.RunsAsync(shard).ConfigureAwait(false))
             {
-                mailbox.Post(new TakeOverFailed(shard, "another node has taken it, and the cluster does not say that it is ours"));
+                mailbox.Post(new TakeOverFailed(shard, "another node has taken over the shard, and the cluster has not assigned it to this node"));
                 return;
             }
 

@@ -102,8 +102,8 @@ internal sealed class ShardMoveTracker(NodeObserver observer, TimeProvider time)
     }
 
     public static string Explain(ReleaseShard release) =>
-        $"shard {release.Shard}: {Count(release.CallsUnfinished, "call")} still ran, {Count(release.OutputsUnsent, "output")} not acknowledged by the "
-            + $"brokers; its next owner goes on with them";
+        $"Shard {release.Shard} was released with {Count(release.CallsUnfinished, "running call")} and "
+        + $"{Count(release.OutputsUnsent, "unacknowledged output")}. The next owner completes this work.";
 
     private static string Count(int count, string what) => $"{count} {what}{(count == 1 ? "" : "s")}";
 

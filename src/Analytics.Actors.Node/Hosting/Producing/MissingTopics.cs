@@ -27,7 +27,7 @@ internal sealed class MissingTopics(NodeObserver observer, ILogger logger, TimeP
     {
         var before = all;
         foreach (var (topic, why) in missing.Where(topic => !before.ContainsKey(topic.Key)))
-            observer.Warn($"outputs to {topic} wait, everything else goes on: {why}");
+            observer.Warn($"Outputs to topic {topic} are on hold while other processing continues: {why}");
         foreach (var topic in before.Keys.Except(missing.Keys)) logger.TopicFound(topic);
         all = missing;
         notedAt = time.GetTimestamp();

@@ -152,11 +152,11 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     {
         try
         {
-            return send.Mode == SendMode.Alone ? producers.Unbatched : batching ?? throw new UnreachableException("outputs are sent before they were prepared");
+            return send.Mode == SendMode.Alone ? producers.Unbatched : batching ?? throw new UnreachableException("The output producer is not initialized.");
         }
         catch (Exception unmade) when (send.Mode == SendMode.Alone)
         {
-            OnDeliveryReport(send, new SendOutcome(SendResult.Retriable, -1, $"no producer can be made: {unmade.Message}"));
+            OnDeliveryReport(send, new SendOutcome(SendResult.Retriable, -1, $"Cannot create a producer: {unmade.Message}"));
             return null;
         }
     }
@@ -237,8 +237,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         var entry = send.Entry;
         acknowledged.Remove((send.Shard, send.Epoch, entry.Destination));
         observer.Warn(
-            $"{entry.Destination} does not take output {entry.Sequence} of shard {send.Shard} ({entry.Value.Length} bytes), it becomes a dead "
-                + $"letter: {outcome.Error}");
+            $"{entry.Destination} rejected output {entry.Sequence} of shard {send.Shard} ({entry.Value.Length} bytes). The output becomes a dead letter. "
+            + $"Cause: {outcome.Error}");
         report(new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, outcome.Error ?? ""));
     }
 
@@ -253,7 +253,7 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             pauses[send.Entry.Destination] = pause * 2 < LongestPause ? pause * 2 : LongestPause;
         }
 
-        if (pause == FirstPause) observer.Warn($"{send.Entry.Destination} does not take outputs now, they are sent again until it does: {outcome.Error}");
+        if (pause == FirstPause) observer.Warn($"Cannot produce outputs to {send.Entry.Destination}; retrying until it accepts them. Cause: {outcome.Error}");
         await Task.Delay(pause, time).ConfigureAwait(false);
         Decide((sends, nowMs) => sender.Complete(send, SendStatus.Interrupted, nowMs, sends));
     }
@@ -281,15 +281,15 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         {
             if (!sender.IsAloneOnly)
                 observer.Warn(
-                    $"outputs go one at a time, which is slow: the brokers let this user have no producer that takes many (before Kafka 2.8 that needs the "
-                        + $"right IdempotentWrite to the cluster): {outcome.Error}");
+                    "The brokers do not allow this user a batching (idempotent) producer, so outputs are sent one at a time, which is slow. "
+                    + $"Before Kafka 2.8, the user needs the IdempotentWrite ACL on the cluster. Cause: {outcome.Error}");
             sender.SendAlone(nowMs, sends);
             return;
         }
 
         producers.OnFailed(outcome);
         if (outcome.Result != SendResult.Interrupted)
-            observer.Warn($"a batch of outputs was refused; they go one at a time until the one at fault is found: {outcome.Error}");
+            observer.Warn($"The brokers rejected a batch of outputs. Outputs are sent one at a time to find the rejected record. Cause: {outcome.Error}");
         Renew(ended);
     }
 
@@ -324,7 +324,7 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             }
             catch (Exception unmade)
             {
-                if (!isTold) observer.Warn($"outputs wait, because no producer can be made for them; it is tried again until one can: {unmade.Message}");
+                if (!isTold) observer.Warn($"Cannot create a producer, so outputs are on hold; retrying. Cause: {unmade.Message}");
             }
 
             await Task.Delay(LongestPause, time).ConfigureAwait(false);

@@ -58,8 +58,8 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             if (isAgain && known.GetValueOrDefault(topic) is > 0 and var before)
             {
                 missing[topic] =
-                    $"Topic {topic} is not there any more, or the brokers forbid this user to see it. Create it with {before} partitions, or allow "
-                        + $"Describe on it.";
+                    $"Topic {topic} was deleted, or this user is not authorized to describe it. "
+                    + $"Create it with {before} partitions, or grant the Describe ACL on it.";
                 continue;
             }
 
@@ -114,7 +114,7 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             {
                 if (await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is not null) continue;
                 if (await whyNotAsync(admin, topic).ConfigureAwait(false) is { } why) refused.Add(Refusal(topic, why));
-                else notes.Add($"topic {topic} is not there yet: it is made with {Partitions} partitions");
+                else notes.Add($"Topic {topic} does not exist yet and will be created with {Partitions} partitions.");
             }
             catch (TopicException unmade)
             {
@@ -123,14 +123,14 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             catch (BrokerUnavailableException away)
             {
                 // Then no shard works either, and what cannot be made afterwards holds up only its own outputs.
-                notes.Add($"whether there is a topic {topic} cannot be said now: {away.Message}");
+                notes.Add($"Cannot check whether topic {topic} exists: {away.Message}");
             }
         }
 
         return (refused, notes);
 
         PlannedChange Refusal(string topic, string why) =>
-            new($"module {to.Modules.Values.First(module => module.Enabled && module.OutputTopic == topic).Name}", $"results to {topic}", why);
+            new($"module {to.Modules.Values.First(module => module.Enabled && module.OutputTopic == topic).Name}", $"output topic {topic}", why);
     }
 
     private IEnumerable<string> Written(PipelineConfiguration pipeline) =>

@@ -59,7 +59,7 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         if (await store.ReadConfigurationAsync(number, cancellation).ConfigureAwait(false) is not { } version) return null;
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(version.Text), $"configuration version {number}");
         var pipeline = reading.Configuration
-            ?? throw new ConfigurationRefusedException($"configuration version {number} cannot be read: {string.Join("; ", reading.Problems)}");
+            ?? throw new ConfigurationRefusedException($"Cannot read configuration version {number}: {string.Join("; ", reading.Problems)}");
         return version.HasExecutionPlans ? pipeline : LegacyOutputs.AsLegacy(pipeline);
     }
 
@@ -68,7 +68,7 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         var (pipeline, problems) = Check(version.Text, $"configuration version {version.Number}");
         return problems.Count == 0
             ? pipeline!
-            : throw new ConfigurationRefusedException($"configuration version {version.Number} does not run on this node: {string.Join("; ", problems)}");
+            : throw new ConfigurationRefusedException($"This node cannot run configuration version {version.Number}: {string.Join("; ", problems)}");
     }
 
     /// <summary>A pipeline's text, checked against this node's own options too.</summary>

@@ -64,12 +64,12 @@ internal sealed class ConfigurationWatcher(
             catch (Exception unavailable) when (unavailable is StoreUnavailableException or BrokerUnavailableException)
             {
                 // Both tell of themselves elsewhere, and this is asked again.
-                problem = $"a newer version of the configuration cannot be read or prepared now: {unavailable.Message}";
+                problem = $"Cannot read or prepare a newer configuration version; retrying. Cause: {unavailable.Message}";
             }
             catch (Exception unfit)
             {
                 // A topic that cannot be made, a module that cannot be built: told once, and tried again, because it may be mended.
-                var why = $"a newer version of the configuration cannot be taken over: {unfit.Message}";
+                var why = $"Cannot activate a newer configuration version; retrying. Cause: {unfit.Message}";
                 if (why != problem) observer.Warn(why);
                 problem = why;
             }
@@ -98,8 +98,8 @@ internal sealed class ConfigurationWatcher(
             pipeline = versions.Parse(stored);
             var moved = await versions.PinReadersAsync(pipeline, stopping.Token).ConfigureAwait(false);
             if (moved.Count > 0)
-                return $"configuration version {stored.Number} does not "
-                    + $"run: {string.Join("; ", moved.Select(change => $"{change.What}, {change.Change}: {change.Effect}"))}";
+                return $"Cannot run configuration version {stored.Number}: "
+                    + string.Join("; ", moved.Select(change => $"{change.What}, {change.Change}: {change.Effect}"));
         }
         catch (ConfigurationRefusedException refused)
         {

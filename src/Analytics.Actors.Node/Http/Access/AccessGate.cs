@@ -63,7 +63,8 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
         else if (!IsSafe(context.Request.Method) && context.GetEndpoint() is RouteEndpoint && !context.Request.HasJsonContentType() && !IsGrpc(context.Request))
         {
             // A page of another site can send a form to a loopback address, but not this without being asked first.
-            await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, "send application/json").ExecuteAsync(context).ConfigureAwait(false);
+            await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, "The Content-Type must be application/json.").ExecuteAsync(context)
+                .ConfigureAwait(false);
         }
         else
         {
@@ -118,13 +119,13 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     {
         var host = context.Request.Host;
         if (access.IsOpen && !isOpenOnPurpose && host.HasValue && !AccessOptions.IsLoopback(host.Host.Trim('[', ']')))
-            return "whoever is on this machine asks as 127.0.0.1 or localhost; under another name the node wants to know who asks (http.tokens)";
+            return "Without authentication, the node accepts only requests to 127.0.0.1 or localhost. To use another host name, configure http.tokens.";
         if (IsSafe(context.Request.Method) || context.Request.Headers.Origin.Count == 0) return null;
         var isOwn = Uri.TryCreate(context.Request.Headers.Origin.ToString(), UriKind.Absolute, out var origin)
             && Uri.TryCreate($"{origin.Scheme}://{host.Value}", UriKind.Absolute, out var own)
             && string.Equals(origin.Authority, own.Authority, StringComparison.OrdinalIgnoreCase);
         var isNamed = cors is not null && (cors.AllowAnyOrigin || cors.IsOriginAllowed(context.Request.Headers.Origin.ToString()));
-        return isOwn || isNamed ? null : "a page of another site may not order anything";
+        return isOwn || isNamed ? null : "Cross-origin requests from this origin are not allowed to run commands.";
     }
 }
 
@@ -153,6 +154,6 @@ internal sealed class RejectionLog(ILogger logger, TimeProvider time)
             (before, suppressed) = (suppressed, 0);
         }
 
-        logger.AccessRefused(status, from, caller.Length == 0 ? "" : $" ({caller})", before == 0 ? "" : $"; {before} more since the last such line");
+        logger.AccessRefused(status, from, caller.Length == 0 ? "" : $" ({caller})", before == 0 ? "" : $" {before} more were rejected since the last entry.");
     }
 }

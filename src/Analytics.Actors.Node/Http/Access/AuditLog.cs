@@ -31,8 +31,8 @@ internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger l
         context.Request.EnableBuffering();
         var (by, order) = await ReadAsync(context).ConfigureAwait(false);
         var who = caller.Sign(by);
-        if (who.Length == 0) who = "somebody on this machine";
-        logger.Steered(who, order, caller.IsPeer ? ", passed on by another node" : "");
+        if (who.Length == 0) who = "an anonymous local user";
+        logger.Steered(who, order, caller.IsPeer ? " (forwarded by another node)" : "");
         var status = 0;
         try
         {

@@ -81,13 +81,14 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
 
         if (isLimited && caller is not { IsPeer: true } && Delay(caller, shown.Address) is { } delay)
             return new AccessDecision(caller, StatusCodes.Status429TooManyRequests,
-                $"too many requests: {access.RateLimit!.RequestsPerSecond} a second are allowed",
+                $"Too many requests. The limit is {access.RateLimit!.RequestsPerSecond} per second.",
                 RetryAfter: delay);
         if (caller is null)
-            return new AccessDecision(null, StatusCodes.Status401Unauthorized, "say who asks: Authorization: Bearer TOKEN, or a client certificate", challenge);
+            return new AccessDecision(null, StatusCodes.Status401Unauthorized,
+                "Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate.", challenge);
         return caller.Right is { } right && right >= needed
             ? new AccessDecision(caller)
-            : new AccessDecision(caller, StatusCodes.Status403Forbidden, $"this needs the right to {AccessOptions.Name(needed)}");
+            : new AccessDecision(caller, StatusCodes.Status403Forbidden, $"This request requires the \"{AccessOptions.Name(needed)}\" right.");
     }
 
     private Caller? Identify(Credentials shown)

@@ -63,7 +63,7 @@ internal sealed class JwtAuthenticator : IDisposable
         if (result.Principal is { } principal && result.Succeeded) return (new Caller(SubjectOf(principal), RightOf(principal), false), "");
         if (keys is { HasAny: false } && result.Failure is SecurityTokenSignatureKeyNotFoundException)
             throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable,
-                "the keys of the tokens' issuer cannot be had now; the node's log says why");
+                "Cannot fetch the signing keys of the token issuer. See the node's log for the cause.");
         await context.ChallengeAsync(JwtBearerDefaults.AuthenticationScheme).ConfigureAwait(false);
         return (null, context.Response.Headers.WWWAuthenticate.ToString());
     }
@@ -85,7 +85,7 @@ internal sealed class JwtAuthenticator : IDisposable
     {
         var subject = SubjectOf(context.Principal!);
         if (string.IsNullOrWhiteSpace(subject) || subject.Length > Caller.MaxNameLength || subject.Any(c => char.IsControl(c) || char.IsSurrogate(c)))
-            context.Fail("the token has no subject that could be recorded");
+            context.Fail("The token has no valid subject for the audit log.");
         return Task.CompletedTask;
     }
 
@@ -148,7 +148,7 @@ internal sealed class JwtAuthenticator : IDisposable
             try
             {
                 var found = JwtKey.ReadSet(await retriever.GetDocumentAsync(address, cancel).ConfigureAwait(false), out var wrong);
-                if (found.Count == 0) throw new InvalidDataException($"a JWKS, {{\"keys\": [...]}}, with a public key is wanted: {wrong}");
+                if (found.Count == 0) throw new InvalidDataException($"Expected a JWKS, {{\"keys\": [...]}}, with at least one public key: {wrong}");
                 var configuration = new OpenIdConnectConfiguration { Issuer = issuer };
                 foreach (var key in found) configuration.SigningKeys.Add(key);
                 HasAny = true;

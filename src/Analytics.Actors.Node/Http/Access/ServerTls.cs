@@ -51,7 +51,7 @@ internal sealed class ServerTls : IDisposable
     {
         var certificates = new X509Certificate2Collection();
         certificates.ImportFromPemFile(pem);
-        return certificates.Count > 0 ? certificates : throw new CryptographicException("there is no certificate in it");
+        return certificates.Count > 0 ? certificates : throw new CryptographicException("The file contains no certificate.");
     }
 
     public void Dispose()
@@ -69,7 +69,7 @@ internal sealed class ServerTls : IDisposable
         }
         catch (Exception failure) when (failure is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw new EndpointUnavailableException($"{key}: value \"{value}\": cannot be used: {failure.Message}; PEM files are wanted", failure);
+            throw new EndpointUnavailableException($"{key}: value \"{value}\": cannot be loaded as PEM: {failure.Message}", failure);
         }
     }
 }

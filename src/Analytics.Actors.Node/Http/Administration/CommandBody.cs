@@ -30,7 +30,7 @@ internal static class CommandBody
     public static string Text(JsonObject body, string member, string otherwise)
     {
         var words = body[member]?.GetValue<string>() is { Length: > 0 } given ? given : otherwise;
-        return IsLine(words) ? words : throw Refused($"{member}: must be at most {MaxLength} characters of one line");
+        return IsLine(words) ? words : throw Refused($"{member}: must be a single line of at most {MaxLength} characters");
     }
 
     public static RequestRefusedException Refused(string message) => new(StatusCodes.Status400BadRequest, message);
@@ -40,12 +40,12 @@ internal static class CommandBody
     /// <returns>What is meant, and by whom, with the name that he has proven.</returns>
     public static Task<(string What, string By)> ReadAsync(HttpRequest request, string name)
     {
-        var must = $$"""the body must be {"{{name}}": TEXT, "by": WHO}""";
+        var must = $$"""The request body must be {"{{name}}": TEXT, "by": USER}""";
         var caller = Caller.Of(request.HttpContext);
         return ReadAsync(request, must, body =>
             body?[name]?.GetValue<string>() is { Length: > 0 } what && body["by"]?.GetValue<string>() is { Length: > 0 } by && IsLine(by, caller.MaxByLength)
                 ? (what, caller.Sign(by))
-                : throw Refused($"{must}, by with 1 to {MaxLength} characters of one line"));
+                : throw Refused($"{must}. The field \"by\" must be a single line of 1 to {MaxLength} characters."));
     }
 
     private static bool IsLine(string words, int most = MaxLength) => words.Length <= most && !words.Any(char.IsControl);

@@ -17,7 +17,8 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <summary>The routes that show, plan and apply configuration versions. The configuration is cluster-wide, so any node can serve them.</summary>
 internal static class ConfigurationApi
 {
-    private const string BodyFormat = """must be {"text": PIPELINE, "by": WHO, "comment": WHY, "expected": VERSION (the current one without it)}""";
+    private const string BodyFormat =
+        """The request body must be {"text": PIPELINE, "by": USER, "comment": TEXT, "expected": VERSION (default: the current version)}""";
 
     public static void Map(IEndpointRouteBuilder routes, IAdminAccess admin, IModuleAccess node, NodePeers peers)
     {
@@ -59,7 +60,8 @@ internal static class ConfigurationApi
             answers.OfType<NodeResponse>().Where(answer => answer.Status == StatusCodes.Status200OK).Select(answer => (answer.Node, answer.Body.AsObject())));
         var refused = said.SelectMany(answer => answer.Said["problems"]!.AsArray()
             .Select(problem => new PlannedChange($"module {problem!["module"]}", $"on {answer.Node}", problem["problem"]!.ToString()))).ToList();
-        var silent = others.Except(said.Select(answer => answer.Node)).Select(other => $"{other} did not say whether it has the modules' code").ToList();
+        var silent = others.Except(said.Select(answer => answer.Node))
+            .Select(other => $"Node {other} did not report whether it has the code of the modules.").ToList();
         return planned with { Plan = planned.Plan! with { Refused = refused }, Warnings = [.. planned.Warnings, .. silent] };
     }
 
@@ -98,10 +100,11 @@ internal static class ConfigurationApi
         if (request.Query.TryGetValue("version", out var given))
             number = long.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var wanted) && wanted > 0
                 ? wanted
-                : throw CommandBody.Refused($"version: value \"{given}\": must be a number from 1 on");
+                : throw CommandBody.Refused($"version: value \"{given}\": must be a positive integer");
         var (version, history) = await desk.ShowAsync(number, request.HttpContext.RequestAborted);
         if (version is null)
-            throw new RequestRefusedException(StatusCodes.Status404NotFound, $"there is no version {number}; the newest is {history[0].Number}");
+            throw new RequestRefusedException(StatusCodes.Status404NotFound,
+                $"Configuration version {number} was not found. The latest version is {history[0].Number}.");
         var shown = Line(version);
         shown["text"] = version.Text;
         shown["current"] = history[0].Number;

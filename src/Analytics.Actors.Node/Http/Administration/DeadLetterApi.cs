@@ -49,7 +49,7 @@ internal static class DeadLetterApi
         var id = Id(text, "id");
         var desk = Service(node);
         if (await desk.FindAsync(id, request.HttpContext.RequestAborted) is not { } letter)
-            return JsonResponses.Error(StatusCodes.Status404NotFound, $"there is no dead letter {id} (any more)");
+            return JsonResponses.Error(StatusCodes.Status404NotFound, $"Dead letter {id} does not exist or has expired.");
         var view = View(letter);
         view["record_timestamp"] = letter.Letter.RecordTimestampMs;
         view["crc32c"] = letter.Letter.Checksum;
@@ -62,25 +62,25 @@ internal static class DeadLetterApi
     private static async Task<JsonNode> ExecuteAsync(IAdminAccess node, NodePeers peers, HttpRequest request, DeadLetterState state)
     {
         var body = await CommandBody.ReadAsync(
-            request, "the body is not JSON as expected", body => body ?? throw new JsonException("an object is expected"));
+            request, "The request body is invalid", body => body ?? throw new JsonException("Expected a JSON object."));
         string[] known = ["ids", "by", "limit", "all", "topic", "reason", "station", "since", "until"];
         if (body.Select(member => member.Key).FirstOrDefault(name => !known.Contains(name)) is { } unknown)
-            throw CommandBody.Refused($"{unknown}: unknown member; known are {string.Join(", ", known)}");
-        var by = Text(body, "by") ?? throw CommandBody.Refused("by: say who orders it");
+            throw CommandBody.Refused($"{unknown}: unknown field. Valid fields: {string.Join(", ", known)}");
+        var by = Text(body, "by") ?? throw CommandBody.Refused("by: is required and must name the user who makes the request");
         if (by.Length == 0 || by.Length > Caller.Of(request.HttpContext).MaxByLength || by.Any(c => char.IsControl(c) || char.IsSurrogate(c)))
-            throw CommandBody.Refused("by: must be 1 to 200 characters, no control characters");
+            throw CommandBody.Refused("by: must be 1 to 200 characters without control characters");
         var filter = Filter(name => name == "state" ? "open" : Text(body, name));
         IReadOnlyList<DeadLetterId>? ids = null;
         var limit = 1_000;
         if (body["ids"] is { } given)
         {
             if (given is not JsonArray { Count: > 0 and <= 1_000 } list) throw CommandBody.Refused("ids: must be a list of 1 to 1000 ids, such as [\"3-17\"]");
-            if (filter != new DeadLetterFilter(State: DeadLetterState.Open)) throw CommandBody.Refused("ids: name letters, or give a filter, not both");
+            if (filter != new DeadLetterFilter(State: DeadLetterState.Open)) throw CommandBody.Refused("ids: cannot be combined with a filter");
             ids = list.Select(id => Id(id is JsonValue value && value.TryGetValue(out string? text) ? text : id?.ToJsonString() ?? "null", "ids")).ToList();
         }
         else if (filter == new DeadLetterFilter(State: DeadLetterState.Open) && !(body["all"] is JsonValue all && all.TryGetValue(out bool isAll) && isAll))
         {
-            throw CommandBody.Refused("say which letters: ids, a filter (topic, reason, station, since, until), or \"all\": true");
+            throw CommandBody.Refused("Select dead letters with \"ids\", a filter (topic, reason, station, since, until), or \"all\": true.");
         }
 
         if (body["limit"] is { } most && !(most is JsonValue number && number.TryGetValue(out limit) && limit is >= 1 and <= JsonResponses.MaxItems))
@@ -105,7 +105,7 @@ internal static class DeadLetterApi
         var body = new JsonObject { ["ids"] = new JsonArray(ids), ["by"] = order.By };
         if (await peers.SendAsync(owner, HttpMethod.Post, path, body, ClusterRoutes.CommandTimeout, CancellationToken.None) is not { } answer) return null;
         if (answer.Status != StatusCodes.Status200OK)
-            return new DeadLetterReceipt([], [.. order.Ids!.Select(id => ($"{id}", $"{owner} answers: {answer.Body["error"]}"))], false);
+            return new DeadLetterReceipt([], [.. order.Ids!.Select(id => ($"{id}", $"Node {owner} returned an error: {answer.Body["error"]}"))], false);
         return new DeadLetterReceipt(
             [.. (answer.Body["done"] as JsonArray ?? []).Select(id => Id($"{id}", "done"))],
             [.. (answer.Body["refused"] as JsonArray ?? []).Select(refusal => ($"{refusal?["letter"]}", $"{refusal?["why"]}"))], false);
@@ -132,7 +132,7 @@ internal static class DeadLetterApi
         if (text.Length is 0 or > MaxTextLength) throw CommandBody.Refused($"{name}: must be 1 to {MaxTextLength} characters");
         // Half a surrogate pair is no text of any letter; only a station's id may have control characters.
         var isText = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text && (name == "station" || !text.Any(char.IsControl));
-        return isText ? text : throw CommandBody.Refused($"{name}: has characters that it cannot have");
+        return isText ? text : throw CommandBody.Refused($"{name}: contains invalid characters");
     }
 
     /// <summary>A time with a zone (else UTC), or a span before now, as ms since 1970 UTC.</summary>
@@ -143,14 +143,14 @@ internal static class DeadLetterApi
         return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             ? time.ToUnixTimeMilliseconds()
             : throw CommandBody.Refused(
-                $"{name}: value \"{text}\": must be a time such as 2025-11-04T10:00:00+08:00 (without a zone: UTC), or a span before now such as 2h");
+                $"{name}: value \"{text}\": must be a time such as 2025-11-04T10:00:00+08:00 (UTC if no offset is given), or an age such as 2h");
     }
 
     private static string? Text(JsonObject body, string name) => body[name] switch
     {
         null => null,
         JsonValue value when value.TryGetValue(out string? text) => text,
-        _ => throw CommandBody.Refused($"{name}: must be a text"),
+        _ => throw CommandBody.Refused($"{name}: must be a string"),
     };
 
     private static DeadLetterId Id(string text, string name) =>

@@ -36,12 +36,14 @@ internal sealed class MemberRoutes(IClusterAccess node, NodePeers peers)
         var row = Rows().FirstOrDefault(row => row.Entry.Node == name);
         if (row is null) return Unknown(name);
         if (row.Entry.State is NodeState.Left or NodeState.Down)
-            return JsonResponses.Error(StatusCodes.Status409Conflict, $"{name} is {row.Entry.State.ToString().ToLowerInvariant()} already");
+            return JsonResponses.Error(StatusCodes.Status409Conflict,
+                $"Node {name} is already in the state \"{row.Entry.State.ToString().ToLowerInvariant()}\".");
         var body = new JsonObject { ["node"] = name, ["by"] = by };
         if (await peers.SendAsync(name, HttpMethod.Post, $"{Root}/leave", body, LeaveLimit, CancellationToken.None) is { } answer)
             return JsonResponses.Json(answer.Body, answer.Status);
         ClusterRoutes.SetUnreachable(request.HttpContext, [name]);
-        return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable, $"{name} does not answer; if it is dead or frozen: analytics cluster down {name}");
+        return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
+            $"Node {name} is not responding. If it has crashed or is frozen, run: analytics cluster down {name}");
     }
 
     private async Task<IResult> DownAsync(HttpRequest request)
@@ -60,5 +62,5 @@ internal sealed class MemberRoutes(IClusterAccess node, NodePeers peers)
         node.Cluster?.Rows ?? throw RequestRefusedException.NodeIsStarting();
 
     private static IResult Unknown(string name) =>
-        JsonResponses.Error(StatusCodes.Status404NotFound, $"there is no node \"{name}\"; analytics cluster show lists them");
+        JsonResponses.Error(StatusCodes.Status404NotFound, $"Node \"{name}\" was not found. List the nodes with \"analytics cluster show\".");
 }

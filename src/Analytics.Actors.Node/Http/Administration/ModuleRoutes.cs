@@ -28,7 +28,7 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
                 (other.Node,
                     await peers.SendAsync(other.Node, HttpMethod.Post, Path, body, NodePeers.LoadLimit,
                         CancellationToken.None) is { Status: StatusCodes.Status200OK } answer
-                    ? answer.Body["nodes"]![0]!["problem"]?.ToString() : "it does not answer"))));
+                    ? answer.Body["nodes"]![0]!["problem"]?.ToString() : "the node is not responding"))));
         }
 
         return JsonResponses.Json(new JsonObject

@@ -51,7 +51,7 @@ internal static class PositionApi
 
     private static Task<(string Topic, int? Partition, string To, string By)> ReadAsync(HttpRequest request)
     {
-        const string must = """must be {"topic": NAME, "to": PLACE, "partition": NUMBER (all without it), "by": WHO}""";
+        const string must = """The request body must be {"topic": NAME, "to": POSITION, "partition": NUMBER (default: all), "by": USER}""";
         return CommandBody.ReadAsync(request, must, body =>
         {
             if (body is null) throw CommandBody.Refused(must);

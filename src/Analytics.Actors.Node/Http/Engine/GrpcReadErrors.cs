@@ -26,12 +26,12 @@ internal static class GrpcReadErrors
         if (told is null || told.IsReadOnly) return;
         if (told[StatusHeader] == Text(StatusCode.ResourceExhausted))
         {
-            told[MessageHeader] = $"the message has more than maxRecordBytes, {bytesMax.ToString("#,0", CultureInfo.InvariantCulture)} bytes";
+            told[MessageHeader] = $"The message exceeds maxRecordBytes ({bytesMax.ToString("#,0", CultureInfo.InvariantCulture)} bytes).";
         }
         else if (told[StatusHeader] == Text(StatusCode.Unknown))
         {
             told[StatusHeader] = Text(StatusCode.InvalidArgument);
-            told[MessageHeader] = "the message cannot be read as analytics_engine.proto declares it";
+            told[MessageHeader] = "The message does not match its definition in analytics_engine.proto.";
         }
     }
 

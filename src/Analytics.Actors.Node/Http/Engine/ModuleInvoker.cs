@@ -32,7 +32,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
     {
         var configured = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
         if (!node.Modules.All.TryGetValue(module, out var code) || code is MissingModule)
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"module {module} has no code on {node.Options.NodeId}");
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"Module {module} has no code on {node.Options.NodeId}.");
         await AcquireSlotAsync(cancellation).ConfigureAwait(false);
         Task<ModuleResult>? call = null;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -60,7 +60,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             catch (OperationCanceledException) when (limit.IsCancellationRequested)
             {
                 cancellation.ThrowIfCancellationRequested();
-                outcome = new CallOutcome(CallOutcomeKind.Timeout, default, $"no answer within {configured.CallTimeoutMs} ms");
+                outcome = new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {configured.CallTimeoutMs} ms");
             }
             catch (Exception failure)
             {
@@ -87,7 +87,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
         {
             if (Interlocked.Increment(ref waiting) > callsMax * WaitingPerSlot)
                 throw new RequestRefusedException(StatusCodes.Status429TooManyRequests,
-                    $"{callsMax} calls run (grpc.callsAtOnce), and {callsMax * WaitingPerSlot} wait already");
+                    $"Too many calls: {callsMax} are running (grpc.callsAtOnce) and {callsMax * WaitingPerSlot} are queued. Try again later.");
             await slots.WaitAsync(cancellation).ConfigureAwait(false);
         }
         finally
@@ -108,6 +108,6 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"data: {wrong.Message}");
         }
 
-        throw new RequestRefusedException(StatusCodes.Status400BadRequest, "data: must be a JSON object, the members of a module's input");
+        throw new RequestRefusedException(StatusCodes.Status400BadRequest, "data: must be a JSON object with the fields of a module input");
     }
 }

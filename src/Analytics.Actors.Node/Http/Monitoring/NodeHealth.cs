@@ -54,34 +54,37 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var producer = Producer(conditions, waitsFor is not null, grave, slight);
         var stuck = modules.Pool?.Stuck ?? [];
         slight.AddRange(StuckCalls(stuck));
-        List<string> notes = [.. conditions.ModulesWithoutCode.Select(module => $"module {module} has no code: it answers nothing ({CallOutcome.NoCode})")];
+        List<string> notes =
+            [.. conditions.ModulesWithoutCode.Select(module => $"Module {module} has no code and produces no results ({CallOutcome.NoCode}).")];
         if (conditions.MissingSources is { Count: > 0 } missing)
-            notes.Add($"{(missing.Count == 1 ? "topic" : "topics")} {ProblemGroups.Listed(missing)}: not there yet; read from the first record on "
-                + $"when {(missing.Count == 1 ? "it comes" : "they come")}");
+            notes.Add(missing.Count == 1
+                ? $"Topic {ProblemGroups.Listed(missing)} does not exist yet. Once it is created, it will be read from its first record."
+                : $"Topics {ProblemGroups.Listed(missing)} do not exist yet. Once they are created, they will be read from their first record.");
         if (conditions.TopicsWithFewReplicas is { Count: > 0 } few)
-            notes.Add($"{ProblemGroups.Listed(few)}: fewer copies than a topic that is read, so results wait for a broker, or go with its disk, sooner than "
-                + $"what is read; kafka-reassign-partitions.sh adds copies");
+            notes.Add($"The replication factor of {ProblemGroups.Listed(few)} is lower than that of a source topic. A broker outage can delay results, and a "
+                + "disk failure can lose them, while the input is still available. Add replicas with kafka-reassign-partitions.sh.");
         var troubles = node.Observer.Issues.Recent();
-        notes.AddRange(Of("module", "its last call failed for", troubles[StationIssue.Call]));
-        notes.AddRange(Of("topic", "dead letters of", troubles[StationIssue.DeadLetter]));
-        notes.AddRange(Of("topic", "records too old for its window, of", troubles[WindowWarnings.TooOldKind]));
+        notes.AddRange(Of("Module", "failed in its last call for", troubles[StationIssue.Call]));
+        notes.AddRange(Of("Topic", "has dead letters for", troubles[StationIssue.DeadLetter]));
+        notes.AddRange(Of("Topic", "has records that are too old for its window for", troubles[WindowWarnings.TooOldKind]));
         notes.AddRange(troubles.Where(alike => WindowWarnings.SuggestsConfigChange(alike.Key)).SelectMany(alike => alike.DistinctBy(trouble => trouble.Origin))
-            .OrderBy(trouble => trouble.Origin, StringComparer.Ordinal).Select(trouble => $"topic {trouble.Origin}: {trouble.Text}"));
+            .OrderBy(trouble => trouble.Origin, StringComparer.Ordinal).Select(trouble => $"Topic {trouble.Origin}: {trouble.Text}"));
         if (!isExplained && node.Observer.LastHour.SilentSince(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } silentMs)
             notes.Add(
-                $"no record has come since {RecordTimestamp.Format(silentMs)}; before that they came more often: see that stations and their gateway send");
+                $"No record has arrived since {RecordTimestamp.Format(silentMs)}, which is an unusually long pause. "
+                + "Check that the stations and their gateway are sending.");
         if (mainLoop == "running") notes.AddRange(await NewStationNotesAsync(view.Stations).ConfigureAwait(false));
         if (view.LastLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastLetterMs) is { } ago && ago < DeadLetterAge)
-            notes.Add($"something could not be used {Math.Max(0, ago.TotalSeconds):0} s ago: analytics dead-letters list");
+            notes.Add($"A dead letter was created {Math.Max(0, ago.TotalSeconds):0} s ago. Run: analytics dead-letters list");
         foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null }))
         {
             notes.AddRange((modules.Modules.All.GetValueOrDefault(module.Name) as PythonModule)?.Workers.Status.Notes ?? []);
-            if (WorkViews.Problem(modules, module) is { } reason && !isStarting) slight.Add($"module {module.Name} does not run: {reason}");
+            if (WorkViews.Problem(modules, module) is { } reason && !isStarting) slight.Add($"Module {module.Name} is not running: {reason}");
         }
 
         if (!isStarting) slight.AddRange(IdleShards(isExplained ? [] : view.Shards));
         if (!isStarting && !node.IsStopping && !isExplained && conditions.MembershipProblem is { } membership)
-            slight.Add($"it is no member of its cluster: {membership}");
+            slight.Add($"The node is not a cluster member: {membership}");
         if (!isExplained && conditions.ConfigurationProblem is { } configuration) slight.Add(configuration);
         var status = grave.Count > 0 ? "unhealthy"
             : node.IsStopping ? "stopping"
@@ -152,7 +155,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         {
             nodes.Add(ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["shards"] = new JsonArray() }, silent.Entry.Node,
                 silent.AgeMs / 1000.0));
-            problems.Add($"node {silent.Entry.Node} does not answer; its last sign was {silent.AgeMs / 1000.0:0.#} s ago");
+            problems.Add($"Node {silent.Entry.Node} is not responding. Its last heartbeat was {silent.AgeMs / 1000.0:0.#} s ago.");
         }
 
         health["station_count"] = stations;
@@ -184,7 +187,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         ShardPhase.Waiting => "waiting",
         ShardPhase.Running => "running",
         ShardPhase.Releasing => "releasing",
-        _ => throw new ArgumentOutOfRangeException(nameof(phase), phase, "no such phase"),
+        _ => throw new ArgumentOutOfRangeException(nameof(phase), phase, "Unknown shard phase."),
     };
 
     private static IResult Status(bool good, string name) =>
@@ -195,7 +198,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var nothing = new LoopView([], 0, 0);
         if (node.Observer.Failure is { } failure)
         {
-            grave.Add($"a loop has ended: {failure.Split('\n')[0]}");
+            grave.Add($"A processing loop has failed: {failure.Split('\n')[0]}");
             return (nothing, "failed");
         }
 
@@ -211,7 +214,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
         catch (TimeoutException)
         {
-            grave.Add($"the main loop did not answer within {limit.TotalSeconds:0} s");
+            grave.Add($"The shard loop did not respond within {limit.TotalSeconds:0} s.");
             return (nothing, "not answering");
         }
         catch (OperationCanceledException)
@@ -226,7 +229,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (conditions.BrokersAwayFor is not { } away) return null;
         var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
         // A node that starts is not ill for that: it has nothing to lose yet.
-        (isStarting || away < StalledAfter ? slight : grave).Add($"waits for {brokers}, not reachable for {away.TotalSeconds:0} s");
+        (isStarting || away < StalledAfter ? slight : grave).Add($"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
         return brokers;
     }
 
@@ -234,8 +237,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         stuck.GroupBy(call => call.Module).Select(calls =>
     {
         var (module, station, seconds) = calls.MaxBy(call => call.Seconds);
-        return calls.Count() == 1 ? $"a call of {module} for station {station} has not returned for {seconds:0} s"
-            : $"{calls.Count()} calls of {module} have not returned, that for station {station} for {seconds:0} s";
+        return calls.Count() == 1 ? $"A call of module {module} for station {station} has not returned for {seconds:0} s."
+            : $"{calls.Count()} calls of module {module} have not returned. The oldest, for station {station}, has been running for {seconds:0} s.";
     });
 
     // The newest stand first.
@@ -243,8 +246,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         troubles.GroupBy(trouble => trouble.Origin).OrderBy(alike => alike.Key, StringComparer.Ordinal).Select(alike =>
         {
             IReadOnlyList<string> stations = [.. alike.Select(trouble => trouble.Station)];
-            return $"{kind} {alike.Key}: {what} {(stations.Count == 1 ? "station" : $"{stations.Count} stations:")} "
-                + $"{ProblemGroups.Listed(stations)}; the newest: {alike.First().Text}; see: analytics station {CommandText.Quote(stations[0])} why";
+            return $"{kind} {alike.Key} {what} {(stations.Count == 1 ? "station" : $"{stations.Count} stations:")} {ProblemGroups.Listed(stations)}. "
+                + $"Latest: {alike.First().Text.TrimEnd('.')}. Run: analytics station {CommandText.Quote(stations[0])} why";
         });
 
     private async Task<IReadOnlyList<string>> NewStationNotesAsync(int all)
@@ -254,8 +257,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             List<string> notes =
             [
                 .. (await StationApi.LookalikesAsync(shards).ConfigureAwait(false)).Select(twin =>
-                    $"station {twin.Id} is new, and {twin.Lookalike} is written almost like it: one may be a mistake; "
-                    + $"see: analytics station {CommandText.Quote(twin.Id)} why"),
+                    $"Station {twin.Id} is new, and its id is almost the same as {twin.Lookalike}. One of the ids may be misspelled. "
+                    + $"Run: analytics station {CommandText.Quote(twin.Id)} why"),
             ];
             if (node.Observer.NewStations.RecentIfFew(all) is { Count: > 0 } stations) notes.Add(await ListedAsync(stations).ConfigureAwait(false));
             return notes;
@@ -270,12 +273,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     private async Task<string> ListedAsync(IReadOnlyList<NewStation> stations)
     {
         var text = $"{stations.Count} new station{(stations.Count == 1 ? "" : "s")} in the last hour: "
-            + ProblemGroups.Listed([.. stations.Select(station => station.Id)]);
+            + ProblemGroups.Listed([.. stations.Select(station => station.Id)]) + ".";
         foreach (var station in stations.Take(ProblemGroups.MaxListed))
         {
             // All ids are looked through, once for each.
             station.SimilarId ??= await StationApi.SimilarAsync(shards, station.Id).ConfigureAwait(false) ?? "";
-            if (station.SimilarId.Length > 0) text += $"; near {(stations.Count == 1 ? "it" : station.Id)} is {station.SimilarId}";
+            if (station.SimilarId.Length > 0) text += $" The id {station.Id} is similar to {station.SimilarId}.";
         }
 
         return text;
@@ -284,29 +287,31 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     private static IEnumerable<string> IdleShards(IEnumerable<(ShardId Shard, ShardPhase Phase, Epoch? Epoch)> slots) =>
         slots.Where(slot => slot.Phase != ShardPhase.Running)
         .GroupBy(slot => slot.Phase)
-        .Select(group => group.Count() == 1 ? $"shard {group.First().Shard} is {Name(group.Key)}" : $"{group.Count()} shards are {Name(group.Key)}");
+        .Select(group => group.Count() == 1
+            ? $"Shard {group.First().Shard} is in the phase \"{Name(group.Key)}\"."
+            : $"{group.Count()} shards are in the phase \"{Name(group.Key)}\".");
 
     private string Consumer(NodeConditions conditions, bool isStarting, bool isWithoutBrokers, List<string> grave, List<string> slight)
     {
         if (node.Observer.Failure is null && node.FailureReason is { } failure)
         {
-            grave.Add($"a consumer has ended: {failure}");
+            grave.Add($"A consumer has failed: {failure}");
             return "failed";
         }
 
         if (node.IsStopping) return "stopped";
         slight.AddRange(
-            ProblemGroups.OfPartitions(conditions.MissingRights, "is not read until the right to it is given",
-                "are not read until the right to them is given"));
+            ProblemGroups.OfPartitions(conditions.MissingRights, "cannot be consumed until the missing ACL is granted",
+                "cannot be consumed until the missing ACLs are granted"));
         foreach (var (topic, why) in conditions.MissingTopics)
         {
             var module = node.Pipeline.Modules.Values.FirstOrDefault(module => module.OutputTopic == topic);
-            slight.Add($"{(module is null ? "outputs" : $"results of module {module.Name}")} wait, everything else goes on: {why}");
+            slight.Add($"{(module is null ? "Outputs" : $"Results of module {module.Name}")} are on hold while other processing continues: {why}");
         }
 
         var stopped = node.Observer.Metrics.StoppedPartitions.Where(partition => !isWithoutBrokers || partition.Value != SourceOpener.BrokerUnavailable)
             .Select(partition => KeyValuePair.Create(partition.Key.ToString(), partition.Value));
-        slight.AddRange(ProblemGroups.OfPartitions(stopped, "is not read", "are not read"));
+        slight.AddRange(ProblemGroups.OfPartitions(stopped, "is not being consumed", "are not being consumed"));
         return node.Observer.Metrics.StoppedPartitions.Count > 0 ? "partitions stopped" : isStarting ? "starting" : "running";
     }
 
@@ -325,9 +330,11 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             (isStalled
                 ? grave
                 : slight).AddRange(
-                    ProblemGroups.OfPartitions(OutputsWaiting(conditions), "does not take outputs, they wait", "do not take outputs, they wait"));
+                    ProblemGroups.OfPartitions(OutputsWaiting(conditions), "is not accepting outputs, so they are on hold",
+                        "are not accepting outputs, so they are on hold"));
             if (isStalled)
-                grave.Add($"no message has been acknowledged for {stalled.TotalSeconds:0} s, {node.Observer.Sending.InFlight} wait, though brokers answer");
+                grave.Add($"The brokers are reachable but have acknowledged no record for {stalled.TotalSeconds:0} s. "
+                    + $"Records in flight: {node.Observer.Sending.InFlight}.");
         }
 
         return isStalled ? "stalled" : node.IsStopping ? "stopped" : "running";
@@ -337,7 +344,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     {
         if (cluster.StoreId.Length == 0) return "starting";
         if ((node.Observer.StoreFailure ?? cluster.Cluster?.StoreFailure) is not { } failure) return "running";
-        grave.Add($"the store does not work: {failure}");
+        grave.Add($"The store is failing: {failure}");
         return Failing;
     }
 }

@@ -60,6 +60,7 @@ internal static class OutcomeViews
     {
         "" => Orders[0],
         var given when Orders.Contains(given) => given,
-        var other => throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"order: value \"{other}\": must be {string.Join(", ", Orders)}"),
+        var other => throw new RequestRefusedException(StatusCodes.Status400BadRequest,
+            $"order: value \"{other}\": must be one of {string.Join(", ", Orders)}"),
     };
 }

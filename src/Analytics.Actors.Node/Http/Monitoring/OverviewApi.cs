@@ -181,6 +181,6 @@ internal static class OverviewApi
         if (!request.Query.TryGetValue("after", out var given)) return null;
         return long.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"after: value \"{given}\": must be the number of an event or line");
+            : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"after: value \"{given}\": must be the number of an event or a log entry");
     }
 }

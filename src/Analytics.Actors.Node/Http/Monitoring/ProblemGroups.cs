@@ -15,8 +15,8 @@ internal static partial class ProblemGroups
 
     /// <summary>One line for each reason.</summary>
     /// <param name="things">What is concerned, a partition as TOPIC[3], and why.</param>
-    /// <param name="one">What is the matter with a single one: "is not read".</param>
-    /// <param name="many">The same of several: "are not read".</param>
+    /// <param name="one">The predicate for a single partition, such as "is not being consumed".</param>
+    /// <param name="many">The predicate for several partitions, such as "are not being consumed".</param>
     public static IEnumerable<string> OfPartitions(IEnumerable<KeyValuePair<string, string>> things, string one, string many) =>
         things.Select(thing => (What: thing.Key, Topic: TopicOf(thing.Key), Reason: thing.Value))
             .OrderBy(thing => thing.Topic, StringComparer.Ordinal).ThenBy(thing => thing.What.Length).ThenBy(thing => thing.What, StringComparer.Ordinal)

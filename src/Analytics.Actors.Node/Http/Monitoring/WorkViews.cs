@@ -101,7 +101,7 @@ internal static class WorkViews
         !module.Enabled || !node.Options.Roles.Shard ? null
         : node.Modules.All.GetValueOrDefault(module.Name) is var code && code is MissingModule missing ? missing.Reason
         : (code as PythonModule)?.Workers.Status.Failure
-            ?? (node.Modules.IsInstalled(module.Name) ? null : "it has no \"code\", and the node has none under its name");
+            ?? (node.Modules.IsInstalled(module.Name) ? null : "the pipeline sets no \"code\" for the module, and no module is registered under its name");
 
     private static string? Version(ModuleConfiguration module, IModule? code, WorkerStatus? workers) =>
         !module.Enabled || code is null or MissingModule ? null : workers is null ? code.GetType().Assembly.GetName().Version?.ToString(3) : workers.Version;

@@ -62,7 +62,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
             return JsonResponses.Json(answer.Body, answer.Status);
         SetUnreachable(request.HttpContext, [owner]);
         return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
-            $"shard {shard} is owned by {owner}, which does not answer; look again, and repeat the order when another node has taken the shard over");
+            $"Shard {shard} is owned by {owner}, which is not responding. Check whether the command took effect, and repeat it after failover.");
     }
 
     private static string PathOf(HttpRequest request) =>
