@@ -49,8 +49,8 @@ internal static class CommandRoot
             }
 
             foreach (var message in wrong) await error.WriteLineAsync(message).ConfigureAwait(false);
-            await error.WriteLineAsync($"see: {HelpText.AsTyped(string.Join(' ', ["analytics", .. HelpText.Names(parsed.CommandResult.Command), "--help"]))}")
-                .ConfigureAwait(false);
+            var help = string.Join(' ', ["analytics", .. HelpText.Names(parsed.CommandResult.Command), "--help"]);
+            await error.WriteLineAsync($"Run \"{HelpText.AsTyped(help)}\" for usage.").ConfigureAwait(false);
             return BadArguments;
         }
 
@@ -68,7 +68,7 @@ internal static class CommandRoot
         }
         catch (OperationCanceledException)
         {
-            await error.WriteLineAsync("stopped by a signal before there was a result").ConfigureAwait(false);
+            await error.WriteLineAsync("The command was interrupted by a signal before it finished.").ConfigureAwait(false);
             return Failed;
         }
         catch (Exception failure)
@@ -90,34 +90,34 @@ internal static class CommandRoot
 
     private static CommandTree Commands(CliContext desk, WorkshopCommands workshop)
     {
-        var root = new CommandTree("Analytics.Actors: stations' records in, windows per station, module calls, batches of results out.");
+        var root = new CommandTree("Analytics.Actors: a Kafka stream processor that keeps windows per charging station and runs analysis modules on them.");
         root.AddSection("run",
-            ([Demo(workshop)], "the whole system on this machine, then a check"),
-            ([Node()], "one node of a cluster"),
-            ([Broker()], "the embedded Kafka broker alone"));
+            ([Demo(workshop)], "Run the whole system locally and verify it."),
+            ([Node()], "Run one node of a cluster."),
+            ([Broker()], "Run an in-memory Kafka broker for development."));
         root.AddSection("records",
-            ([new SendCommand().Command()], "your own, from a file or a pipe, into Kafka"),
-            ([new ResultsCommand().Command()], "what a module has uploaded, and for whom it fails"),
-            ([new RecordsCommand().Command()], "a topic's newest, as lines that others read"),
-            ([Trace()], "what becomes of a record, step by step"),
-            ([Simulate(), FromWorkshop("replay")], "simulated stations, or real data, into Kafka"));
+            ([new SendCommand().Command()], "Send records from a file or a pipe to Kafka."),
+            ([new ResultsCommand().Command()], "Print a module's latest results and failures."),
+            ([new RecordsCommand().Command()], "Print the latest records of a topic as JSON Lines."),
+            ([Trace()], "Show how records are processed, step by step."),
+            ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",
-            ([new ModuleCommands(desk).Command()], "write one, try it, see how they do, reload code"),
-            ([FromWorkshop("evaluate")], "how good the built-in forecasts and plans are"));
-        root.AddSection("look",
-            ([new ClusterCommands(desk).Command()], "is all well; who is there; take a node out"),
-            ([new StationCommands(desk).Stations(), new StationCommands(desk).Station()], "all, or one: what it has, why nothing; pause it"),
+            ([new ModuleCommands(desk).Command()], "Create, try, list and reload modules."),
+            ([FromWorkshop("evaluate")], "Measure the accuracy of the shipped modules."));
+        root.AddSection("inspect",
+            ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),
+            ([new StationCommands(desk).Stations(), new StationCommands(desk).Station()], "List stations; inspect, diagnose or pause one."),
             ([new ProgressCommands(desk).Shards(), new ProgressCommands(desk).Sources(), new ProgressCommands(desk).Batches()],
-                "what is worked on, and how far it is"),
-            ([new LogCommand(desk).Command()], "the newest lines of all nodes"));
-        root.AddSection("mend",
-            ([new DeadLetterCommands(desk).Command()], "what could not be used: look, replay, discard"),
-            ([new PositionCommands(desk).Command()], "how far topics are read; read on elsewhere"));
+                "Show processing progress and lag."),
+            ([new LogCommand(desk).Command()], "Print the latest log lines of all nodes."));
+        root.AddSection("repair",
+            ([new DeadLetterCommands(desk).Command()], "Inspect, replay or discard dead letters."),
+            ([new PositionCommands(desk).Command()], "Show or reset the read offsets of topics."));
         root.AddSection("set up",
-            ([Config(desk)], "check, plan, apply the pipeline; import one"),
-            ([Store()], "the database: show, renew, reshard, skip"),
-            ([FromWorkshop("bench")], "how fast it is on this machine"),
-            ([CompletionCommand.Command()], "of verbs, options and ids by the shell"));
+            ([Config(desk)], "Check, plan, apply or import a configuration."),
+            ([Store()], "Inspect, back up, restore or reshard the store."),
+            ([FromWorkshop("bench")], "Run benchmarks on this machine."),
+            ([CompletionCommand.Command()], "Print a shell completion script."));
         return root;
 
         Command FromWorkshop(string name) => workshop.Commands.Single(command => command.Name == name);
@@ -127,23 +127,33 @@ internal static class CommandRoot
     {
         var duration = new Option<TimeSpan>("--duration")
         {
-            Description = "for how long records are produced: 30s, 5min, 1h",
+            Description = "How long to produce records, such as 30s, 5min or 1h.",
             CustomParser = Duration,
             DefaultValueFactory = _ => TimeSpan.FromSeconds(30),
         };
         var (stations, rate, seed) = Fleet();
-        var nodes = new Option<int>("--nodes") { Description = "nodes, 1 to 8; with more than one each is a process of its own", DefaultValueFactory = _ => 1 };
-        var data = new Option<string?>("--data") { Description = "replay the real data in this directory instead of simulating", HelpName = "DIR" };
-        var report = new Option<string?>("--report") { Description = "write the report as JSON to this file", HelpName = "FILE" };
+        var nodes = new Option<int>("--nodes")
+        {
+            Description = "Number of nodes, 1 to 8. With more than one, each node runs in its own process.",
+            DefaultValueFactory = _ => 1,
+        };
+        var data = new Option<string?>("--data")
+        {
+            Description = "Replay the real data in this directory instead of simulating stations. Requires the workshop tool.",
+            HelpName = "DIR",
+        };
+        var report = new Option<string?>("--report") { Description = "Write the report to this file as JSON.", HelpName = "FILE" };
         var fault = new Option<string?>("--fault")
         {
-            Description = "drop or double so many records inside the node; the report must then say so",
+            Description = "Drop or duplicate N records inside the node, to verify that the report detects it.",
             HelpName = "drop=N,dup=N",
         };
         var pipeline = PipelineOption();
-        var keep = new Option<string?>("--keep") { Description = "keep the database and the node's log in this directory", HelpName = "DIR" };
-        var bootstrap = BootstrapOption.Create("DEMO_BOOTSTRAP", "an embedded one");
-        var command = new Command("demo", "the whole system: a broker of its own or yours, node, stations, a live view, and a check of everything")
+        var keep = new Option<string?>("--keep") { Description = "Keep the database and the node log in this directory.", HelpName = "DIR" };
+        var bootstrap = BootstrapOption.Create("DEMO_BOOTSTRAP", "an embedded broker");
+        var command = new Command("demo",
+            "Run the whole system on this machine: a Kafka broker, nodes, simulated stations and a live view. "
+            + "Then verify that no record was lost or duplicated.")
         {
             duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap,
         };
@@ -151,7 +161,7 @@ internal static class CommandRoot
         {
             OptionRange.Require("--nodes", parse.GetValue(nodes), 8);
             if (parse.GetValue(nodes) > 1 && parse.GetValue(fault) is { } planted)
-                throw new BadArgumentsException($"--fault {planted}: faults are planted inside the demo's own process, which runs a node only without --nodes");
+                throw new BadArgumentsException($"--fault {planted} requires a single node that runs inside the demo process. Remove --nodes.");
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
             var (drop, duplicate) = Faults(parse.GetValue(fault));
             var chosen = InputFiles.Pipeline(parse.GetValue(pipeline));
@@ -183,9 +193,9 @@ internal static class CommandRoot
         var set = SetOption();
         var input = new Option<bool>(SelfLauncher.UntilInputEnds)
         {
-            Description = "also stops in order when its standard input ends, so that it does not outlive the program that started it",
+            Description = "Also shut down gracefully when standard input closes, so that the node does not outlive its parent process.",
         };
-        var command = new Command("node", "one node of a cluster, until SIGTERM, Ctrl-C, or analytics cluster leave") { config, set, input };
+        var command = new Command("node", "Run one node of a cluster until SIGTERM, Ctrl-C or \"analytics cluster leave\" stops it.") { config, set, input };
         command.SetAction((parse, cancellation) => NodeCommand.RunAsync(
             parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(input) ? Console.In : null, Console.Out, Console.Error, cancellation));
         return command;
@@ -193,19 +203,23 @@ internal static class CommandRoot
 
     private static Command Broker()
     {
-        var brokers = new Option<int>("--brokers") { Description = "1 to 3", DefaultValueFactory = _ => 3 };
+        var brokers = new Option<int>("--brokers") { Description = "Number of brokers, 1 to 3.", DefaultValueFactory = _ => 3 };
         var port = new Option<int>("--port")
         {
-            Description = "where it can be found beside its own ports, which are others each time; 0: nowhere",
+            Description = "Fixed bootstrap port, in addition to the brokers' own ports, which change at every start. 0 disables it.",
             DefaultValueFactory = _ => BrokerCommand.DefaultPort,
         };
         var pipeline = PipelineOption();
-        var group = new Option<string>("--group") { Description = "the group whose internal topics are made", DefaultValueFactory = _ => "analytics-dev" };
-        var shards = new Option<int>("--shards") { Description = "partitions of the internal topics", DefaultValueFactory = _ => 16 };
-        var partitions = new Option<int>("--partitions") { Description = "partitions of the other topics", DefaultValueFactory = _ => 4 };
+        var group = new Option<string>("--group")
+        {
+            Description = "Cluster group name for which to create the internal topics.",
+            DefaultValueFactory = _ => "analytics-dev",
+        };
+        var shards = new Option<int>("--shards") { Description = "Number of partitions of each internal topic.", DefaultValueFactory = _ => 16 };
+        var partitions = new Option<int>("--partitions") { Description = "Number of partitions of every other topic.", DefaultValueFactory = _ => 4 };
         var command = new Command("broker",
-            "the embedded broker alone; reads 'down N', 'up N', 'rtt N MS', 'errors API CODE...' from standard input, and ends with it "
-            + "unless that is /dev/null")
+            "Run an in-memory Kafka broker for development. To inject faults, type 'down N', 'up N', 'rtt N MS' or 'errors API CODE...' on standard input. "
+            + "The broker exits when standard input closes, unless standard input is /dev/null.")
         {
             brokers, port, pipeline, group, shards, partitions,
         };
@@ -220,11 +234,11 @@ internal static class CommandRoot
         var (stations, rate, seed) = Fleet();
         var duration = new Option<TimeSpan?>("--duration")
         {
-            Description = "for how long: 30s, 5min, 1h [default: until Ctrl-C]",
+            Description = "How long to produce records, such as 30s, 5min or 1h. [default: until Ctrl-C]",
             HelpName = "TIME",
             CustomParser = argument => Duration(argument),
         };
-        var command = new Command("simulate", "the demo's simulated stations alone, into your Kafka") { stations, rate, seed, duration };
+        var command = new Command("simulate", "Send records of the demo's simulated stations to your Kafka cluster.") { stations, rate, seed, duration };
         var platform = new KafkaTarget.Options(command);
         command.SetAction(async (parse, cancellation) =>
         {
@@ -237,21 +251,21 @@ internal static class CommandRoot
     }
 
     private static (Option<int> Stations, Option<double> Rate, Option<int> Seed) Fleet() => (
-        new Option<int>("--stations") { Description = "simulated stations", DefaultValueFactory = _ => 200 },
-        new Option<double>("--rate") { Description = "records per second after the start", DefaultValueFactory = _ => 500 },
-        new Option<int>("--seed") { Description = "seed of the simulated stations", DefaultValueFactory = _ => 1 });
+        new Option<int>("--stations") { Description = "Number of simulated stations.", DefaultValueFactory = _ => 200 },
+        new Option<double>("--rate") { Description = "Records per second after startup.", DefaultValueFactory = _ => 500 },
+        new Option<int>("--seed") { Description = "Random seed of the simulation.", DefaultValueFactory = _ => 1 });
 
     private static void CheckFleet(int stations, double rate)
     {
         OptionRange.Require("--stations", stations, 100_000);
-        if (rate is < 0.1 or > 100_000) throw new BadArgumentsException($"--rate {rate}: must be 0.1 to 100000 records a second");
+        if (rate is < 0.1 or > 100_000) throw new BadArgumentsException($"--rate {rate}: The value must be between 0.1 and 100000 records per second.");
     }
 
     private static Command Trace()
     {
         var records = new Option<string>("--records")
         {
-            Description = "records, as analytics records, kcat -J and others write them, or values; - for standard input",
+            Description = "Input file: the output of \"analytics records\", kcat -J or a similar tool, or plain record values. Use - for standard input.",
             Required = true,
             HelpName = "FILE",
         };
@@ -260,12 +274,12 @@ internal static class CommandRoot
         var topic = TopicOption();
         var settle = new Option<TimeSpan>("--advance")
         {
-            Description = "so much time passes after the last record: 30s, 5min, 1h [default: none]",
+            Description = "Advance virtual time by this duration after the last record, such as 30s, 5min or 1h. [default: none]",
             HelpName = "TIME",
             CustomParser = Duration,
         };
         var command = new Command("trace",
-            "recorded records through the real core on virtual time, without broker and database; every effect as a JSON line")
+            "Run saved records through the engine on virtual time, without Kafka or a database. Print each effect as a JSON line.")
         {
             records, encoding, topic, settle, pipeline,
         };
@@ -277,10 +291,15 @@ internal static class CommandRoot
               analytics trace --records records.jsonl
               analytics trace --records - --pipeline other.json < records.jsonl
 
-            A line is a record, {"topic", "value", or "raw" with base64, "partition"?, "offset"?, "timestamp"? (ms), "key"?}; {"advance": ms}; or
-            {"answer": {"module", "station", "result" or "error"}}. Lines of kcat -J and of Kafka's console consumer with print.timestamp
-            are read too, and values, one a line, if one topic of the pipeline fits or --topic names it. Modules that the records answer for
-            wait for their answers, enabled modules that exist run, and others answer nothing, with the reason no-code.
+            An input line is a record, a time step or a module outcome. A record is {"topic", "value"}, or has base64 bytes in "raw" instead of "value".
+            Its optional fields are "partition", "offset", "timestamp" (in ms) and "key". A time step is {"advance": ms}.
+            A module outcome is {"answer": {"module", "station", "result" or "error"}}.
+
+            The output of kcat -J, and of the Kafka console consumer with print.timestamp, is also accepted. So are plain values, one per line,
+            if --topic names their topic or exactly one pipeline topic matches them.
+
+            A module with "answer" lines in the input waits for those outcomes. Other enabled modules run if they have code.
+            A module without code returns no result, with the reason no-code.
             """);
         return command;
     }
@@ -289,11 +308,11 @@ internal static class CommandRoot
     {
         var pipeline = PipelineOption();
         var config = ConfigOption();
-        var json = new Option<bool>("--json") { Description = "as JSON" };
-        var check = new Command("check", "says whether a node would start with this pipeline and configuration, and what is wrong") { pipeline, config, json };
+        var json = NodeClient.Json();
+        var check = new Command("check", "Validate a pipeline file and a node configuration without starting a node.") { pipeline, config, json };
         check.SetAction(parse => ConfigCheck.Run(parse.GetValue(pipeline), parse.GetValue(config), parse.GetValue(json), Console.Out, Console.Error));
         var running = new ConfigCommands(desk);
-        return new Command("config", "configuration of the pipeline and of nodes")
+        return new Command("config", "Manage the pipeline and the node configuration.")
         {
             check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
         };
@@ -301,19 +320,19 @@ internal static class CommandRoot
 
     private static Command ConfigImportCommand()
     {
-        var file = new Argument<string>("FILE") { Description = "the Python library's configuration: a Python module, or .yaml" };
+        var file = new Argument<string>("FILE") { Description = "Configuration of the Python library: a Python module or a .yaml file." };
         var node = new Option<string>("--node")
         {
-            Description = "where to write the node's configuration",
+            Description = "Output file for the node configuration.",
             HelpName = "FILE",
             DefaultValueFactory = _ => "node.json",
         };
         var pipeline =
-            new Option<string>("--pipeline") { Description = "where to write the pipeline", HelpName = "FILE", DefaultValueFactory = _ => "pipeline.json" };
+            new Option<string>("--pipeline") { Description = "Output file for the pipeline.", HelpName = "FILE", DefaultValueFactory = _ => "pipeline.json" };
         var encoding = EncodingOption();
-        var force = new Option<bool>("--force") { Description = "overwrites them" };
-        var json = new Option<bool>("--json") { Description = "the report as JSON" };
-        var command = new Command("import", "makes a configuration of the Python library's, and says what became of each key")
+        var force = new Option<bool>("--force") { Description = "Overwrite existing output files." };
+        var json = new Option<bool>("--json") { Description = "Print the report as JSON." };
+        var command = new Command("import", "Convert a configuration of the Python library, and report the outcome for each key.")
         {
             file, encoding, node, pipeline, force, json,
         };
@@ -332,51 +351,57 @@ internal static class CommandRoot
     {
         var config = ConfigOption();
         var set = SetOption();
-        var json = new Option<bool>("--json") { Description = "as JSON" };
-        var force = new Option<bool>("--force") { Description = "also while nodes are connected; they are fenced and have to be started again" };
-        var show = new Command("show", "what the database holds: store id, group, schema version, and each shard's epoch, checkpoint and last owner")
+        var json = NodeClient.Json();
+        var force = new Option<bool>("--force") { Description = "Renew even while nodes are connected. Those nodes are fenced and must be restarted." };
+        var show = new Command("show", "Show the store id, group and schema version, and each shard's epoch, checkpoint and last owner.")
         {
             config, set, json,
         };
         show.SetAction((parse, cancellation) =>
             StoreCommands.ShowAsync(parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(json), Console.Out, cancellation));
-        var backup = new Command("backup", "one consistent moment of the store to standard output, also while nodes run") { config, set };
+        var backup = new Command("backup", "Write a consistent snapshot of the store to standard output. Nodes can keep running.") { config, set };
         backup.SetAction((parse, cancellation) => StoreCommands.BackUpAsync(parse.GetValue(config), parse.GetValue(set) ?? [], cancellation));
-        var keepId = new Option<bool>("--keep-id") { Description = "for an earlier release, whose own store renew comes next" };
-        var restore =
-            new Command("restore", "a backup from standard input in the place of the store, while all nodes are stopped; renews it") { config, set, keepId };
+        var keepId = new Option<bool>("--keep-id")
+        {
+            Description = "Do not renew the store. Use this to roll back to an earlier release, then run \"store renew\" with that release.",
+        };
+        var restore = new Command("restore", "Replace the store with a backup from standard input, then renew it. All nodes must be stopped.")
+        {
+            config, set, keepId,
+        };
         restore.SetAction((parse, cancellation) =>
             StoreCommands.RestoreAsync(parse.GetValue(config), parse.GetValue(set) ?? [], !parse.GetValue(keepId), Console.Out, cancellation));
-        var renew = new Command("renew", "after a backup came back by other means: a new store id, and new epochs that fence every node of before")
+        var renew = new Command("renew",
+            "Assign a new store id and new epochs, which fence all earlier nodes. Run this after you restore the database with another tool.")
         {
             config, set, force, json,
         };
         renew.SetAction((parse, cancellation) =>
             StoreCommands.RenewAsync(parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(force),
                 parse.GetValue(json), Console.Out, cancellation));
-        var shards = new Argument<int>("SHARDS") { Description = "how many there are to be" };
+        var shards = new Argument<int>("SHARDS") { Description = "New number of shards." };
         var timeout = new Option<TimeSpan>("--timeout")
         {
-            Description = "how long all shards may take to come to one place",
+            Description = "Maximum time for all shards to catch up to the same offsets.",
             CustomParser = Duration,
             DefaultValueFactory = _ => TimeSpan.FromMinutes(10),
         };
         var passOver = new Option<string[]>("--pass-over")
         {
-            Description = "a topic that can no longer be read, where shards had read it up to different places: all go on at the furthest",
+            Description = "Skip a topic that can no longer be read. If shards stopped at different offsets in it, all resume at the highest offset.",
             HelpName = "TOPIC",
         };
-        var reshard = new Command("reshard", "another number of shards, while all nodes are stopped") { shards, config, set, timeout, passOver };
+        var reshard = new Command("reshard", "Change the number of shards. All nodes must be stopped.") { shards, config, set, timeout, passOver };
         reshard.SetAction((parse, cancellation) => StoreCommands.ReshardAsync(
             parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(shards), parse.GetValue(timeout), parse.GetValue(passOver) ?? [],
             parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error, cancellation));
         HelpWithExamples.AddTo(reshard, """
-            Shards that are behind read on first, up to where the others are. Needs the brokers, and a node's configuration.
+            Shards that lag behind first catch up with the others. The command needs a node configuration and access to the Kafka brokers.
 
-            Example, for a cluster that is to have up to eight nodes:
+            Example for a cluster of up to eight nodes:
               analytics store reshard 32 --config /etc/analytics/production.json
             """);
-        return new Command("store", "the database that a node's configuration or DATABASE_URL names")
+        return new Command("store", "Manage the store: the database that the node configuration or DATABASE_URL specifies.")
         {
             show, backup, restore, renew, reshard, Skip(config, set),
         };
@@ -404,26 +429,26 @@ internal static class CommandRoot
 
     /// <summary>Creates the option that names a file's encoding when it cannot be detected.</summary>
     internal static Option<string?> EncodingOption() =>
-        new("--encoding") { Description = "the file's encoding where it is not Unicode: gbk, gb18030, windows-1252, ...", HelpName = "NAME" };
+        new("--encoding") { Description = "Encoding of a file that is not Unicode, such as gbk, gb18030 or windows-1252.", HelpName = "NAME" };
 
     /// <summary>Creates the option that names the topic of records that do not specify one.</summary>
     internal static Option<string?> TopicOption() =>
-        new("--topic") { Description = "that of records that name none [default: the one of the pipeline that fits them]", HelpName = "TOPIC" };
+        new("--topic") { Description = "Topic of records that do not specify one. [default: the pipeline topic that matches them]", HelpName = "TOPIC" };
 
     internal static Option<string?> PipelineOption() =>
-        new("--pipeline") { Description = "the pipeline [default: cluster-config/pipeline.json or pipeline.json here]", HelpName = "FILE" };
+        new("--pipeline") { Description = "Pipeline file. [default: ./cluster-config/pipeline.json or ./pipeline.json]", HelpName = "FILE" };
 
     internal static Option<string?> ConfigOption() =>
-        new("--config") { Description = "the node's configuration [default: DATA_ANALYSIS_CONFIG, else cluster-config/development.json]", HelpName = "FILE" };
+        new("--config") { Description = "Node configuration file. [default: DATA_ANALYSIS_CONFIG, else cluster-config/development.json]", HelpName = "FILE" };
 
     internal static Option<string[]> SetOption() =>
-        new("--set") { Description = "overrides one key of the configuration; may be given several times", HelpName = "a.b=c" };
+        new("--set") { Description = "Override one key of the node configuration. Can be repeated.", HelpName = "KEY=VALUE" };
 
     private static TimeSpan Duration(ArgumentResult argument)
     {
         var text = argument.Tokens.Count > 0 ? argument.Tokens[0].Value : "";
         if (Core.Configuration.DurationText.TryParse(text, out var ms) && ms > 0) return TimeSpan.FromMilliseconds(ms);
-        argument.AddError($"{(argument.Parent as OptionResult)?.Option.Name} {text}: must be a number with a unit, for example 30s, 5min or 1h");
+        argument.AddError($"{(argument.Parent as OptionResult)?.Option.Name} {text}: The value must be a duration with a unit, such as 30s, 5min or 1h.");
         return default;
     }
 
@@ -435,7 +460,7 @@ internal static class CommandRoot
             var (name, number) = part.Split('=') is [var left, var right] ? (left, right) : (part, "");
             if (name is not ("drop" or "dup") || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > 1_000)
             {
-                throw new BadArgumentsException($"--fault {text}: must be drop=N, dup=N or both joined by a comma, N up to 1000");
+                throw new BadArgumentsException($"--fault {text}: The value must be drop=N, dup=N or both separated by a comma, with N at most 1000.");
             }
 
             if (name == "drop") drop = count;

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tool.Cli;
 /// <summary>The <c>completion bash, zsh, fish</c> commands. They print shell scripts that call this executable to get completion candidates.</summary>
 internal static class CompletionCommand
 {
-    public static Command Command() => new("completion", "completion of verbs, options and node ids by the shell")
+    public static Command Command() => new("completion", "Print a script that lets the shell complete commands, options and ids.")
     {
         Of("bash", """
             Examples:
@@ -14,7 +14,7 @@ internal static class CompletionCommand
               analytics completion bash > /etc/bash_completion.d/analytics
             """),
         Of("zsh", """
-            Examples, the first one for .zshrc, after compinit:
+            Examples (put the first one in .zshrc, after compinit):
               source <(analytics completion zsh)
               analytics completion zsh > /usr/local/share/zsh/site-functions/_analytics
             """),
@@ -28,7 +28,7 @@ internal static class CompletionCommand
     // The scripts ask the library: it answers the directive [suggest:POSITION] with one word a line; its position counts from after the program.
     private static Command Of(string shell, string examples)
     {
-        var command = new Command(shell, $"prints a script for {shell}");
+        var command = new Command(shell, $"Print the completion script for {shell}.");
         command.SetAction(parse =>
         {
             parse.InvocationConfiguration.Output.Write(Template.Read($"completion.{shell}"));

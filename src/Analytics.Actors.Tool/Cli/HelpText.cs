@@ -33,7 +33,7 @@ internal static class HelpText
     /// <summary>The top-level help, which lists every visible command.</summary>
     public static string OfRoot(CommandTree root, int width)
     {
-        List<string> lines = ["analytics VERB [options]      analytics VERB --help tells more of one", ""];
+        List<string> lines = ["analytics VERB [options]      Run \"analytics VERB --help\" for details.", ""];
         foreach (var (title, commands, summary) in root.Overview)
             lines.AddRange(Entry($"{title,-8}  {string.Join(", ", commands.Select(command => command.Name))}", summary, 29, width));
         return string.Join('\n', lines);

@@ -9,6 +9,6 @@ internal static class OptionRange
     /// <exception cref="BadArgumentsException">It is none of 1 to <paramref name="most"/>.</exception>
     public static void Require(string option, int? given, int most)
     {
-        if (given < 1 || given > most) throw new BadArgumentsException($"{option} {given}: must be 1 to {most}");
+        if (given < 1 || given > most) throw new BadArgumentsException($"{option} {given}: The value must be between 1 and {most}.");
     }
 }

@@ -16,25 +16,29 @@ internal static partial class UsageErrors
         if (verbs.Count > 0 && parsed.UnmatchedTokens.FirstOrDefault() is { } word)
         {
             var isOption = word.StartsWith('-');
-            return [$"{word}: there is no such {(isOption ? "option" : "verb")}{NearestName.Suggest(word, isOption ? OptionsOf(command) : verbs)}"];
+            return [isOption ? NoOption(word, command) : $"Unknown command \"{word}\".{DidYouMean(word, verbs)}"];
         }
 
         if (verbs.Count > 0 && parsed.Errors.Count > 0 && command is not RootCommand)
-            return [$"{string.Join(' ', HelpText.Names(command))}: say which: {string.Join(", ", verbs)}"];
+            return [$"\"{string.Join(' ', HelpText.Names(command))}\" requires a subcommand: {string.Join(", ", verbs)}."];
         return [.. parsed.Errors.Select(error => Rephrase(error.Message, command)).Concat(MisspeltOptions(parsed)).Distinct()];
     }
+
+    /// <summary>Returns a sentence, with a leading space, that suggests the nearest known name. Returns an empty string if no name is close.</summary>
+    public static string DidYouMean(string name, IEnumerable<string> known) =>
+        NearestName.Find(name, known) is { } nearest ? $" Did you mean \"{nearest}\"?" : "";
 
     private static string Rephrase(string message, Command command)
     {
         if (WrongNumber().Match(message) is { Success: true } number)
-            return $"{number.Groups[2].Value} {number.Groups[1].Value}: must be "
-                + $"a {(number.Groups[3].Value.StartsWith("Int", StringComparison.Ordinal) ? "whole number" : "number")}";
+            return $"{number.Groups[2].Value} {number.Groups[1].Value}: The value must be "
+                + $"a {(number.Groups[3].Value.StartsWith("Int", StringComparison.Ordinal) ? "whole number" : "number")}.";
         if (message.StartsWith("Required argument missing for command", StringComparison.Ordinal))
-            return $"{string.Join(' ', HelpText.Names(command))}: "
-                + $"needs {string.Join(' ', command.Arguments.Where(argument => argument.Arity.MinimumNumberOfValues > 0).Select(argument => argument.Name))}";
-        if (Needed().Match(message) is { Success: true } needed) return $"{string.Join(' ', HelpText.Names(command))}: needs {needed.Groups[1].Value}";
+            return $"\"{string.Join(' ', HelpText.Names(command))}\" requires "
+                + $"{string.Join(' ', command.Arguments.Where(argument => argument.Arity.MinimumNumberOfValues > 0).Select(argument => argument.Name))}.";
+        if (Needed().Match(message) is { Success: true } needed) return $"\"{string.Join(' ', HelpText.Names(command))}\" requires {needed.Groups[1].Value}.";
         return Unknown().Match(message) is { Success: true } unknown && unknown.Groups[1].Value is var word
-            ? word.StartsWith('-') ? NoOption(word, command) : $"{word}: is one argument too many"
+            ? word.StartsWith('-') ? NoOption(word, command) : $"Unexpected argument \"{word}\"."
             : message;
     }
 
@@ -43,7 +47,7 @@ internal static partial class UsageErrors
         : parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
             .Where(token => token.Value.StartsWith("--", StringComparison.Ordinal)).Select(token => NoOption(token.Value, parsed.CommandResult.Command));
 
-    private static string NoOption(string word, Command command) => $"{word}: there is no such option{NearestName.Suggest(word, OptionsOf(command))}";
+    private static string NoOption(string word, Command command) => $"Unknown option \"{word}\".{DidYouMean(word, OptionsOf(command))}";
 
     private static IEnumerable<string> OptionsOf(Command command) => command.Options.Select(option => option.Name);
 

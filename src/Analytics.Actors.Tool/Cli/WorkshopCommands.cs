@@ -14,15 +14,15 @@ internal sealed record WorkshopCommands(IReadOnlyList<Command> Commands, Func<st
 {
     public static WorkshopCommands Absent => new(
         [
-            Stub("bench", "how fast it is on this machine"),
-            Stub("evaluate", "how good the forecasts and plans of the sample modules are"),
-            Stub("replay", "real data into Kafka, at a chosen speed"),
+            Stub("bench", "Run benchmarks on this machine."),
+            Stub("evaluate", "Measure the accuracy of the shipped modules' forecasts and plans."),
+            Stub("replay", "Send real data to Kafka at a chosen speed."),
         ],
         (_, _, _) => throw Missing("demo --data"));
 
     private static Command Stub(string name, string says)
     {
-        var command = new Command(name, $"{says} (needs the workshop tool)") { TreatUnmatchedTokensAsErrors = false };
+        var command = new Command(name, $"{says} Requires the workshop tool.") { TreatUnmatchedTokensAsErrors = false };
         command.SetAction(int (_) => throw Missing(name));
         return command;
     }

@@ -24,7 +24,7 @@ internal sealed class ClusterCommands(CliContext desk)
 
     public Command Command()
     {
-        var command = new Command("cluster", "nodes of the cluster: who is there, is all well, what happened; take one out")
+        var command = new Command("cluster", "Check the cluster's health, list its nodes and events, or remove a node.")
         {
             Show(), Status(), Leave(), Down(), Tail(),
         };
@@ -36,7 +36,7 @@ internal sealed class ClusterCommands(CliContext desk)
               analytics cluster leave node-2
               analytics cluster down node-3 --yes --by anna
 
-            Any node can be asked (--address); each answers for all of them.
+            You can query any node (--address). Each node responds for the whole cluster.
             """);
         return command;
     }
@@ -58,7 +58,7 @@ internal sealed class ClusterCommands(CliContext desk)
 
     private Command Show()
     {
-        var command = new Command("show", "every node: address, version, roles, state, shards, load, when it was last seen");
+        var command = new Command("show", "List all nodes with their address, version, roles, state, shards, load and last heartbeat.");
         var look = new ApiView(desk, command);
         command.SetAction((parse, cancellation) =>
             look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/nodes", stop), nodes => Nodes((JsonArray)nodes, look.Now), cancellation));
@@ -96,7 +96,7 @@ internal sealed class ClusterCommands(CliContext desk)
 
     private Command Status()
     {
-        var command = new Command("status", "is the cluster healthy, and if not, why; exit code 1 where it is not");
+        var command = new Command("status", "Report whether the cluster is healthy. If it is not, list the reasons and exit with code 1.");
         var look = new ApiView(desk, command);
         command.SetAction((parse, cancellation) =>
             look.ShowAsync(parse, GetStatusAsync, status => Describe((JsonObject)status), cancellation,
@@ -130,7 +130,7 @@ internal sealed class ClusterCommands(CliContext desk)
         // Shards that no node runs yet follow from what the nodes that start wait for.
         var isExplained = absent.Count == 0
             && lines.Any(line => Text(line!["status"]) == "starting" || line["waits_for"] is not null || Text(line["store"]) == "failing");
-        if (orphans.Count > 0 && !isExplained) reasons.Add($"{Shards(orphans, count)}: run by no node that answers");
+        if (orphans.Count > 0 && !isExplained) reasons.Add($"Not running on any reachable node: {Shards(orphans, count)}.");
         JsonArray Numbers(IEnumerable<int> numbers) => new([.. numbers.Select(number => (JsonNode)number)]);
         return new JsonObject
         {
@@ -169,18 +169,18 @@ internal sealed class ClusterCommands(CliContext desk)
             : nodes.Select(owed => Number(owed["done_in_seconds"])).DefaultIfEmpty().Max(),
     };
 
-    private static string Describe(JsonNode owed) => Number(owed["calls"]) == 0 ? "nothing"
-        : $"{Count(owed["calls"])} calls of modules, the oldest for {Span(Number(owed["oldest_seconds"]))}; "
+    private static string Describe(JsonNode owed) => Number(owed["calls"]) == 0 ? "none"
+        : $"{Count(owed["calls"])} module calls, the oldest waiting for {Span(Number(owed["oldest_seconds"]))}; "
             + (owed["done_in_seconds"] is { } seconds
-                ? $"done in {Span(Number(seconds))} at the pace of the last minute"
-                : "none was answered in the last minute");
+                ? $"done in {Span(Number(seconds))} at the rate of the last minute"
+                : "none completed in the last minute");
 
     private static string? WhyAbsent(JsonNode node, string status) =>
         // One that answers says itself what is wrong with it.
         Text(node["state"]) == "vanished" && status is Unreachable or "healthy"
-            ? $"not heard of for {Span(Number(node["age_seconds"]))}; see that it runs and reaches its database, or, if it is not to come back: analytics "
-                + $"cluster down {Text(node["node"])}"
-        : IsUnreachable(node) ? $"other nodes do not reach it at {node["member_address"]}" : null;
+            ? $"No heartbeat for {Span(Number(node["age_seconds"]))}. Check that the node is running and can reach its database. "
+                + $"If it will not return, run \"analytics cluster down {Text(node["node"])}\"."
+        : IsUnreachable(node) ? $"Other nodes cannot reach this node at {node["member_address"]}." : null;
 
     private static IEnumerable<(IReadOnlyList<string> Nodes, string Text)> GroupByCause(IEnumerable<(string Node, string Text)> said) =>
         ProblemGroups.Group(said, one => one.Text).Select(alike =>
@@ -204,33 +204,33 @@ internal sealed class ClusterCommands(CliContext desk)
         [
             IsTrue(status["healthy"]) ? "healthy" : $"NOT HEALTHY: {reasons.Count} {(reasons.Count == 1 ? "reason" : "reasons")}",
             "",
-            $"nodes     {(nodes.Count > 0 ? Counts(nodes) : "none has registered")}",
+            $"nodes     {(nodes.Count > 0 ? Counts(nodes) : "none registered")}",
             $"members   {(members.Count > 0 ? $"{Counts(members)}; leader {Text(status["leader"])}, oldest {Text(status["oldest"])}" : "none")}",
-            $"shards    {status["shards_owned"]} of {status["shard_count"]} run",
+            $"shards    {status["shards_owned"]} of {status["shard_count"]} running",
             $"stations  {Count(status["stations"])}",
-            $"lag       {Count(status["source_lag"])} records of sources, {Count(status["shard_lag"])} of shards",
-            $"owed      {Describe(status["owed"]!)}",
+            $"lag       {Count(status["source_lag"])} records in source topics, {Count(status["shard_lag"])} in shard logs",
+            $"pending   {Describe(status["owed"]!)}",
             $"calls     {status["stuck_calls"]} stuck",
-            $"store     {(stores.Count == 0 ? "running" : string.Join(", ", stores.Select(store => $"{store.Value} at {store.Key}")))}",
+            $"store     {(stores.Count == 0 ? "running" : string.Join(", ", stores.Select(store => $"{store.Value} on {store.Key}")))}",
         ];
         if (reasons.Count > 0) lines.AddRange(["", .. reasons.Select(reason => "- " + Visible(Text(reason)))]);
-        if (status["notes"] is JsonArray { Count: > 0 } notes) lines.AddRange(["", "to know", .. notes.Select(note => "- " + Visible(Text(note)))]);
+        if (status["notes"] is JsonArray { Count: > 0 } notes) lines.AddRange(["", "warnings", .. notes.Select(note => "- " + Visible(Text(note)))]);
         return string.Join('\n', lines);
     }
 
-    private Command Leave() => AdminCommand("leave", "takes a node out in order: it hands its shards over and ends", false,
-        (_, answer) => $"{answer["node"]} leaves; analytics cluster tail shows how it goes");
+    private Command Leave() => AdminCommand("leave", "Shut down a node gracefully. The node hands its shards over to other nodes and exits.", false,
+        (_, answer) => $"{answer["node"]} is leaving. Follow its progress with \"analytics cluster tail\".");
 
-    private Command Down() => AdminCommand("down", "declares a dead or frozen node down: its shards are fenced at once, it can write nothing more", true,
+    private Command Down() => AdminCommand("down", "Mark a crashed or frozen node as down. Its shards are fenced immediately, so it cannot write.", true,
         (name, answer) => answer["shards"] is JsonArray { Count: > 0 } shards
-            ? $"{name} is down, fenced: shards {string.Join(", ", shards.Select(Text))}"
-            : $"{name} is down; it had no shards");
+            ? $"{name} is down. Fenced shards: {string.Join(", ", shards.Select(Text))}."
+            : $"{name} is down. It owned no shards.");
 
     private Command AdminCommand(string what, string says, bool isAsked, Func<string, JsonObject, string> tell)
     {
-        var name = new Argument<string>("NODE") { Description = "its id, as cluster show has it" };
+        var name = new Argument<string>("NODE") { Description = "Node id, as listed by \"cluster show\"." };
         name.CompletionSources.Add(_ => NodeIds());
-        var by = NodeClient.By("who orders it, for the record");
+        var by = NodeClient.By("Operator name to record in the event log.");
         var yes = ApiView.YesOption();
         var command = new Command(what, says) { name, by };
         if (isAsked) command.Add(yes);
@@ -239,7 +239,7 @@ internal sealed class ClusterCommands(CliContext desk)
         {
             var node = parse.GetValue(name)!;
             if (isAsked)
-                await look.ConfirmAsync(parse, parse.GetValue(yes), $"{node} will be able to write nothing more, and ends as soon as it hears of it.",
+                await look.ConfirmAsync(parse, parse.GetValue(yes), $"{node} will be fenced and will exit as soon as it learns that it is down.",
                     cancellation).ConfigureAwait(false);
             return await look.ShowAsync(
                 parse, (client, stop) => client.PostAsync($"{Root}/cluster/{what}", new JsonObject { ["node"] = node, ["by"] = parse.GetValue(by) }, stop),
@@ -252,17 +252,21 @@ internal sealed class ClusterCommands(CliContext desk)
     {
         var since = new Option<string?>("--since")
         {
-            Description = "begin with what happened in this span before now, such as 1h [default: the last 20 events]",
+            Description = "Start with the events of this period before now, such as 1h. [default: the last 20 events]",
             HelpName = "TIME",
         };
-        var once = new Option<bool>("--once") { Description = "what there is, and end" };
-        var command = new Command("tail", "what happens: joins, leaves, handovers with their durations, fencings, gaps, orders; until Ctrl-C") { since, once };
+        var once = new Option<bool>("--once") { Description = "Print the existing events and exit." };
+        var command = new Command("tail",
+            "Follow cluster events until Ctrl-C: joins, leaves, shard handovers and their durations, fencing, offset gaps and operator commands.")
+        {
+            since, once,
+        };
         var look = new ApiView(desk, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
             long spanMs = 0;
             if (parse.GetValue(since) is { } text && !DurationText.TryParse(text, out spanMs))
-                throw new BadArgumentsException($"--since {text}: must be a span such as 30s, 5min or 1h");
+                throw new BadArgumentsException($"--since {text}: The value must be a duration such as 30s, 5min or 1h.");
             long? after = null;
             return look.FollowAsync(parse, async node =>
             {

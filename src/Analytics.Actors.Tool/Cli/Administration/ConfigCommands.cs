@@ -22,7 +22,7 @@ internal sealed class ConfigCommands(CliContext desk)
     {
         var file = FileArgument();
         var command =
-            new Command("plan", "what a pipeline file would change as the cluster's next configuration, and what that would do; changes nothing") { file };
+            new Command("plan", "Preview the changes that a pipeline file would make to the running cluster, and their effects. Nothing is applied.") { file };
         var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
@@ -35,7 +35,7 @@ internal sealed class ConfigCommands(CliContext desk)
               analytics config plan cluster-config/pipeline.json
               analytics config plan new.json --json
 
-            Exit code 0: it could be applied; 2: it is refused, and why is said.
+            The exit code is 0 if the file can be applied. It is 2 if the file is rejected; the output gives the reasons.
             """);
         return command;
     }
@@ -43,12 +43,12 @@ internal sealed class ConfigCommands(CliContext desk)
     public Command Apply()
     {
         var file = FileArgument();
-        var by = NodeClient.By("who applies it, for the record");
-        var comment = new Option<string>("--comment") { Description = "why, for the record", DefaultValueFactory = _ => "" };
-        var expect = new Option<long?>("--expect") { Description = "apply it only if this is still the current version" };
-        var wait = new Option<int>("--wait") { Description = "seconds to wait until every node runs it", DefaultValueFactory = _ => 30 };
+        var by = NodeClient.By("Operator name to record in the configuration history.");
+        var comment = new Option<string>("--comment") { Description = "Comment to record in the configuration history.", DefaultValueFactory = _ => "" };
+        var expect = new Option<long?>("--expect") { Description = "Apply the file only if this version is still the current version." };
+        var wait = new Option<int>("--wait") { Description = "Seconds to wait until every node runs the new version.", DefaultValueFactory = _ => 30 };
         var command = new Command("apply",
-            "makes a pipeline file the cluster's next configuration, and waits until every node runs it; a refused one leaves all as it was")
+            "Apply a pipeline file to the running cluster and wait until every node runs it. A rejected file changes nothing.")
         {
             file, by, comment, expect, wait,
         };
@@ -71,18 +71,19 @@ internal sealed class ConfigCommands(CliContext desk)
               analytics config apply new.json --comment "station guidance"
               analytics config apply new.json --expect 7
 
-            Nodes take it over while they run: no restart, nothing is lost or processed twice. Rules of routing (envelope, station,
-            batches) count from an offset on, in each source partition: at most some seconds of traffic later.
-            Exit code 0: every node runs it; 1: it is applied, and some node does not run it yet; 2: it was refused.
+            Nodes switch to the new version without a restart. No record is lost or processed twice. Routing rules (envelope, station, batches)
+            take effect at a specific offset in each source partition, at most a few seconds of traffic later.
+
+            The exit code is 0 if every node runs the new version, 1 if it was applied but a node does not run it yet, and 2 if it was rejected.
             """);
         return command;
     }
 
     public Command Show()
     {
-        var version = new Argument<long?>("VERSION") { Description = "a version's number; default: the current one", Arity = ArgumentArity.ZeroOrOne };
-        var text = new Option<bool>("--text") { Description = "the pipeline alone, as it was applied: good for a file" };
-        var command = new Command("show", "the configuration that the cluster runs, its history, and which node runs which version") { version, text };
+        var version = new Argument<long?>("VERSION") { Description = "Version number. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
+        var text = new Option<bool>("--text") { Description = "Print only the pipeline file, exactly as it was applied." };
+        var command = new Command("show", "Show the cluster's pipeline versions and the version that each node runs.") { version, text };
         var look = new ApiView(desk, command, isWatched: false);
         command.SetAction((parse, cancellation) => look.ShowAsync(
             parse, (node, stop) =>
@@ -96,7 +97,7 @@ internal sealed class ConfigCommands(CliContext desk)
         return command;
     }
 
-    private static Argument<string> FileArgument() => new("FILE") { Description = "a pipeline file, as config check reads it" };
+    private static Argument<string> FileArgument() => new("FILE") { Description = "Pipeline file." };
 
     // Returns the nodes that still run an older version when the timeout expires.
     private async Task<JsonArray> WaitForNodesAsync(NodeClient node, long version, TimeSpan limit, CancellationToken cancellation)
@@ -119,30 +120,32 @@ internal sealed class ConfigCommands(CliContext desk)
     private static string Describe(JsonNode answer)
     {
         List<string> lines = [];
-        if (answer["conflict"] is { } other) return $"nothing was applied: version {other} is the current one by now; plan it again";
-        foreach (var problem in answer["problems"]!.AsArray()) lines.Add(Visible($"refused: {problem}"));
-        foreach (var refusal in answer["refusals"]!.AsArray()) lines.Add(Visible($"refused: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
+        if (answer["conflict"] is { } other) return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
+        foreach (var problem in answer["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
+        foreach (var refusal in answer["refusals"]!.AsArray()) lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
         foreach (var change in answer["changes"]!.AsArray()) lines.Add(Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}"));
         if (answer["routing"] is JsonArray { Count: > 0 } rules)
-            lines.Add(Visible($"routing, from an offset on: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
-        foreach (var warning in answer["warnings"]!.AsArray()) lines.Add(Visible($"note: {warning}"));
-        if (IsTrue(answer["unchanged"])) lines.Add($"nothing changes: version {answer["current"]} says the same");
-        else if (IsTrue(answer["refused"])) lines.Add($"nothing is changed: version {answer["current"]} stays");
+            lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
+        foreach (var warning in answer["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));
+        if (IsTrue(answer["unchanged"])) lines.Add($"No changes. The file is equivalent to version {answer["current"]}.");
+        else if (IsTrue(answer["refused"])) lines.Add($"Nothing was changed. Version {answer["current"]} remains active.");
         else if (answer["version"] is { } version)
         {
             var froms = answer["from_offsets"]!.AsArray().ToLookup(from => Number(from!["from"]) > 0);
             var (begun, empty) = (froms[true].ToList(), froms[false].Count());
             foreach (var from in begun.Take(OffsetsShown))
-                lines.Add($"{from!["topic"]}[{from["partition"]}]: routed by version {version} from offset {from["from"]} on");
-            if (begun.Count > OffsetsShown) lines.Add($"{begun.Count - OffsetsShown} more partitions: from their next record on; --json has them");
-            if (empty > 0) lines.Add($"{empty} partitions without a record yet: routed by version {version} from the first one on");
-            lines.Add($"version {version} is applied");
+                lines.Add($"{from!["topic"]}[{from["partition"]}]: Version {version} applies from offset {from["from"]}.");
+            if (begun.Count > OffsetsShown)
+                lines.Add($"{begun.Count - OffsetsShown} more partitions switch at their next record. Use --json to list them.");
+            if (empty > 0) lines.Add($"{empty} empty partitions use version {version} from their first record.");
+            lines.Add($"Version {version} was applied.");
             var behind = answer["behind"]!.AsArray();
             lines.Add(behind.Count == 0
-                ? "every node runs it"
-                : $"not yet on {string.Join(", ", behind.Select(line => $"{line!["node"]} (version {line["version"]})"))}: see its /health and log");
+                ? "Every node runs it."
+                : $"It is not yet active on {string.Join(", ", behind.Select(line => $"{line!["node"]} (version {line["version"]})"))}. "
+                    + "Check /health and the log there.");
         }
-        else lines.Add($"it can be applied on version {answer["current"]}");
+        else lines.Add($"The file can be applied on top of version {answer["current"]}.");
         return string.Join('\n', lines);
     }
 
@@ -154,6 +157,6 @@ internal sealed class ConfigCommands(CliContext desk)
             answer["history"]!.AsArray()
                 .Select(line => (IReadOnlyList<string>)[$"{line!["version"]}", Time(line["applied"]), Text(line["by"]), Text(line["comment"])])),
         "",
-        Render(["node", ">runs version"], answer["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
+        Render(["node", ">version"], answer["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
     ]);
 }

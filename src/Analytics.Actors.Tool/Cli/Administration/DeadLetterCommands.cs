@@ -22,10 +22,10 @@ internal sealed class DeadLetterCommands(CliContext desk)
     public Command Command()
     {
         var command =
-            new Command("dead-letters", "what could not be decoded, routed or applied: look at it, send it through the normal path again, or close it")
+            new Command("dead-letters", "Inspect, replay or discard dead letters: records that could not be decoded, routed or applied.")
         {
-            List(), Show(), AdminCommand("replay", "sends letters through the normal path again, as new records, in order per station"),
-            AdminCommand("discard", "closes letters without doing anything; they can still be read"),
+            List(), Show(), AdminCommand("replay", "Process dead letters again as new records. The order per station is preserved."),
+            AdminCommand("discard", "Close dead letters without processing them. They remain readable."),
         };
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -35,8 +35,9 @@ internal sealed class DeadLetterCommands(CliContext desk)
               analytics dead-letters replay --topic SCHEDULE-CAR-ORDER --reason no-id
               analytics dead-letters discard --until 2025-11-04T00:00:00+08:00 --by anna
 
-            A letter's id is its shard and its number there. Any node can be asked: it passes orders on to the node that owns
-            the shard. Only what holds a source record, or an item of one, can be replayed; show says so.
+            A dead letter's id consists of its shard and its sequence number in that shard. You can send these commands to any node,
+            which forwards them to the shard's owner. Only a dead letter that contains a source record, or one item of a source record,
+            can be replayed. "dead-letters show" reports whether a replay is possible.
             """);
         return command;
     }
@@ -44,10 +45,10 @@ internal sealed class DeadLetterCommands(CliContext desk)
     private Command List()
     {
         var filter = new Filter("100");
-        var state = new Option<string>("--state") { Description = "open, replayed, discarded or all", DefaultValueFactory = _ => "open" };
+        var state = new Option<string>("--state") { Description = "Filter by state: open, replayed, discarded or all.", DefaultValueFactory = _ => "open" };
         state.AcceptOnlyFromAmong("open", "replayed", "discarded", "all");
-        var after = new Option<string?>("--after") { Description = "an id: those that are older than it", HelpName = "ID" };
-        var command = new Command("list", "dead letters of the whole cluster, the newest first") { state, after };
+        var after = new Option<string?>("--after") { Description = "List only dead letters older than this id. Use it for paging.", HelpName = "ID" };
+        var command = new Command("list", "List the dead letters of the whole cluster, newest first.") { state, after };
         filter.AddTo(command);
         var look = new ApiView(desk, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
@@ -65,8 +66,8 @@ internal sealed class DeadLetterCommands(CliContext desk)
 
     private Command Show()
     {
-        var id = new Argument<string>("ID") { Description = "such as 3-17" };
-        var command = new Command("show", "one dead letter, with its bytes and whether it can be replayed") { id };
+        var id = new Argument<string>("ID") { Description = "Dead letter id, such as 3-17." };
+        var command = new Command("show", "Show one dead letter, its payload, and whether it can be replayed.") { id };
         var look = new ApiView(desk, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
@@ -84,12 +85,12 @@ internal sealed class DeadLetterCommands(CliContext desk)
     {
         var ids = new Argument<string[]>("ID")
         {
-            Description = "such as 3-17; or give a filter: all open letters that it means",
+            Description = "Dead letter ids, such as 3-17. Omit them to select open dead letters with filters or --all.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var filter = new Filter("1000");
-        var all = new Option<bool>("--all") { Description = "all open letters" };
-        var by = NodeClient.By("who orders it, for the log and the letter");
+        var all = new Option<bool>("--all") { Description = "Select all open dead letters." };
+        var by = NodeClient.By("Operator name to record in the log and in the dead letter.");
         var command = new Command(what, says) { ids, all, by };
         filter.AddTo(command);
         var look = new ApiView(desk, command, isWatched: false, CommandTimeout);
@@ -98,9 +99,10 @@ internal sealed class DeadLetterCommands(CliContext desk)
             var named = (parse.GetValue(ids) ?? []).Select(Id).ToList();
             var (given, limit) = (filter.Given(parse), filter.Limit(parse));
             if (named.Count > 0 && (given.Count > 0 || parse.GetValue(all)))
-                throw new BadArgumentsException($"{what}: name letters, or give a filter, not both");
+                throw new BadArgumentsException($"\"dead-letters {what}\" accepts either ids or filters, not both.");
             if (named.Count == 0 && given.Count == 0 && !parse.GetValue(all))
-                throw new BadArgumentsException($"{what}: say which letters: their ids, a filter (--topic, --reason, --station, --since, --until), or --all");
+                throw new BadArgumentsException(
+                    $"\"dead-letters {what}\" requires ids, a filter (--topic, --reason, --station, --since, --until) or --all.");
             var body = new JsonObject { ["by"] = parse.GetValue(by) };
             if (named.Count > 0) body["ids"] = new JsonArray([.. named.Select(id => (JsonNode)id)]);
             foreach (var (name, value) in given) body[name] = value;
@@ -120,47 +122,47 @@ internal sealed class DeadLetterCommands(CliContext desk)
     private static string Id(string text) =>
         Core.DeadLetterId.TryParse(text, out var id)
         ? id.ToString()
-        : throw new BadArgumentsException($"{text}: is not the id of a dead letter; one looks like 3-17 (shard, number)");
+        : throw new BadArgumentsException($"\"{text}\" is not a dead letter id. An id has the form SHARD-NUMBER, such as 3-17.");
 
     private static string DescribeReceipt(JsonNode receipt)
     {
         var done = receipt["done"]!.AsArray();
         return $"{done.Count} {receipt["state"]}{(done.Count > 0 ? ": " + string.Join(", ", done.Select(id => id!.ToString())) : "")}"
-            + (IsTrue(receipt["more"]) ? "\nmore letters match: repeat the command, or raise --limit" : "");
+            + (IsTrue(receipt["more"]) ? "\nMore dead letters match. Repeat the command or increase --limit." : "");
     }
 
     private static string Table(JsonArray letters, string state, int limit) => letters.Count == 0
-        ? state == "all" ? "no dead letters" : $"no {state} dead letters"
+        ? state == "all" ? "No dead letters." : $"No {state} dead letters."
         : Render(
-            ["id", "written", "?state", "topic…", "?place", "station…", "reason", "detail…"],
+            ["id", "written", "?state", "topic…", "?position", "station…", "reason", "detail…"],
             letters.Select(letter => (IReadOnlyList<string>)
             [
                 Text(letter!["id"]), FormatTime(letter["timestamp"]), Text(letter["state"]), Text(letter["topic"]),
                 $"{letter["partition"]}:{letter["offset"]}.{letter["index"]}",
                 Text(letter["station"]), Text(letter["reason"]), $"{letter["detail"]}",
             ]))
-        + (letters.Count == limit ? $"\nmore, older ones: --after {letters[^1]!["id"]}" : "");
+        + (letters.Count == limit ? $"\nTo list older dead letters, add --after {letters[^1]!["id"]}" : "");
 
     private static string Describe(JsonNode letter)
     {
         var text = new StringBuilder();
         void Line(string name, string value) => text.Append(CultureInfo.InvariantCulture, $"{name,-10} {value}\n");
-        Line("letter", $"{letter["id"]}, {letter["state"]}{(letter["changed_by"] is { } by ? $" by {by} at {FormatTime(letter["changed"])}" : "")}");
+        Line("id", $"{letter["id"]}, {letter["state"]}{(letter["changed_by"] is { } by ? $" by {by} at {FormatTime(letter["changed"])}" : "")}");
         Line("source",
             $"{letter["topic"]} partition {letter["partition"]} offset {letter["offset"]} item {letter["index"]} (incarnation {letter["incarnation"]}), "
-                + $"record of {FormatTime(letter["record_timestamp"])}");
+                + $"timestamp {FormatTime(letter["record_timestamp"])}");
         if (letter["station"] is { } station) Line("station", Visible(Text(station)));
         Line("reason", $"{letter["reason"]}: {Visible(Text(letter["detail"]))}");
         Line("written", FormatTime(letter["timestamp"]));
         if (letter["replay_of"] is { } replayed) Line("replay of", $"{replayed}");
         Line("replay", letter["not_replayable"] is { } why ? $"cannot be replayed: {why}" : "possible");
         var bytes = Convert.FromBase64String(letter["bytes"]!.ToString());
-        Line("holds",
+        Line("payload",
             $"{letter["holds"]}, {letter["length"]} bytes, "
-                + $"crc32c {letter["crc32c"]}{(bytes.Length < letter["length"]!.GetValue<long>() ? $"; only the first {bytes.Length} are kept" : "")}");
+                + $"crc32c {letter["crc32c"]}{(bytes.Length < letter["length"]!.GetValue<long>() ? $"; truncated to the first {bytes.Length} bytes" : "")}");
         if (bytes.Length == 0) return text.ToString().TrimEnd();
         text.Append('\n').Append(Visible(Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, ShownMax)), keepLines: true));
-        if (bytes.Length > ShownMax) text.Append(CultureInfo.InvariantCulture, $"\n... {bytes.Length - ShownMax} bytes more (--json has them)");
+        if (bytes.Length > ShownMax) text.Append(CultureInfo.InvariantCulture, $"\n... {bytes.Length - ShownMax} more bytes (use --json to see them)");
         return text.ToString();
     }
 
@@ -171,17 +173,18 @@ internal sealed class DeadLetterCommands(CliContext desk)
     {
         private readonly IReadOnlyList<Option<string?>> options =
         [
-            new("--topic") { Description = "of this source topic" },
-            new("--reason") { Description = "with this code: not-json, no-id, wrong-type, ..." },
-            new("--station") { Description = "of this station, where it is known" },
+            new("--topic") { Description = "Filter by source topic." },
+            new("--reason") { Description = "Filter by reason, such as not-json, no-id or wrong-type." },
+            new("--station") { Description = "Filter by station id, for dead letters whose station is known." },
             new("--since")
             {
-                Description = "written at this time or later: 2025-11-04T10:00:00+08:00 (without a zone: UTC), or a span before now: 2h",
+                Description = "Select dead letters written at or after this time: a timestamp such as 2025-11-04T10:00:00+08:00 (UTC if it has no offset), "
+                    + "or a duration before now such as 2h.",
                 HelpName = "TIME",
             },
-            new("--until") { Description = "written before this time", HelpName = "TIME" },
+            new("--until") { Description = "Select dead letters written before this time. The format is the same as for --since.", HelpName = "TIME" },
         ];
-        private readonly Option<int?> limit = new("--limit") { Description = $"at most so many, 1 to 10000 [default: {limitDefault}]" };
+        private readonly Option<int?> limit = new("--limit") { Description = $"Maximum number of dead letters, 1 to 10000. [default: {limitDefault}]" };
 
         public void AddTo(Command command)
         {

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Rendering;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
@@ -16,15 +15,15 @@ internal sealed class LogCommand(CliContext desk)
 
     public Command Command()
     {
-        var node = new Option<string?>("--node") { Description = "of this node only" };
+        var node = new Option<string?>("--node") { Description = "Print only the lines of this node." };
         node.CompletionSources.Add(_ => ClusterCommands.NodeIds());
-        var level = new Option<string?>("--level") { Description = "this level and above: debug, info, warning, error, critical" };
+        var level = new Option<string?>("--level") { Description = "Minimum log level: debug, info, warning, error or critical." };
         string[] levels = ["debug", "info", "warning", "error", "critical"];
         level.CompletionSources.Add(levels);
-        var station = new Option<string?>("--station") { Description = "lines about this station", HelpName = "ID" };
-        var lines = new Option<int>("--lines") { Description = "how many to begin with, 1 to 10000", DefaultValueFactory = _ => 50 };
-        var follow = new Option<bool>("--follow", "-f") { Description = "and what comes, until Ctrl-C" };
-        var tail = new Command("tail", "the newest lines of all nodes' logs, merged by time; each node keeps its last 2000")
+        var station = new Option<string?>("--station") { Description = "Print only the lines about this station.", HelpName = "ID" };
+        var lines = new Option<int>("--lines") { Description = "Number of existing lines to print, 1 to 10000.", DefaultValueFactory = _ => 50 };
+        var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines until Ctrl-C." };
+        var tail = new Command("tail", "Print the latest log lines of all nodes, merged by time. Each node keeps its last 2000 lines.")
         {
             node, level, station, lines, follow,
         };
@@ -38,7 +37,7 @@ internal sealed class LogCommand(CliContext desk)
             if (parse.GetValue(level) is { } lowest)
             {
                 if (!levels.Contains(lowest, StringComparer.OrdinalIgnoreCase))
-                    throw new BadArgumentsException($"--level {lowest}: must be one of {string.Join(", ", levels)}");
+                    throw new BadArgumentsException($"--level {lowest}: The value must be one of {string.Join(", ", levels)}.");
                 query.Add($"level={lowest.ToLowerInvariant()}");
             }
 
@@ -74,17 +73,17 @@ internal sealed class LogCommand(CliContext desk)
               analytics log tail --level warning --follow
               analytics log tail --node node-2 --station 4403001
             """);
-        return new Command("log", "logs of the cluster's nodes") { tail };
+        return new Command("log", "Read the logs of the cluster's nodes.") { tail };
     }
 
     private static async Task<string> ExplainEmptyAsync(NodeClient client, string? node, CancellationToken cancellation)
     {
-        const string None = "no such line yet";
+        const string None = "No log lines match yet.";
         if (node is null || await client.GetAsync("/api/v1/nodes", cancellation).ConfigureAwait(false) is not JsonArray { Count: > 0 } nodes) return None;
         var known = nodes.Select(one => Text(one!["node"])).ToList();
         if (nodes.FirstOrDefault(one => Text(one!["node"]) == node) is { } asked)
-            return Text(asked["state"]) is "running" or "starting" ? None : $"{node} is {asked["state"]}: its lines are where it wrote them, not here";
-        throw new BadArgumentsException($"--node {node}: there is no such node; there are {string.Join(", ", known)}{NearestName.Suggest(node, known)}");
+            return Text(asked["state"]) is "running" or "starting" ? None : $"{node} is not running (state: {asked["state"]}). Read its log on its host.";
+        throw new BadArgumentsException($"Node \"{node}\" was not found. Known nodes: {string.Join(", ", known)}.{UsageErrors.DidYouMean(node, known)}");
     }
 
     private static string Line(JsonNode line)

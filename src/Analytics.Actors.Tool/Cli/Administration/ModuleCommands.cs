@@ -18,7 +18,7 @@ internal sealed class ModuleCommands(CliContext desk)
 
     public Command Command()
     {
-        var command = new Command("modules", "the analysis modules: those that run, one tried by hand, a new one")
+        var command = new Command("modules", "Create, try, list and reload analysis modules.")
         {
             List(), new TryCommand(desk).Command(), New(), Reload(),
         };
@@ -33,7 +33,7 @@ internal sealed class ModuleCommands(CliContext desk)
 
     private Command List()
     {
-        var command = new Command("list", "every module of the cluster: code, state, version, calls, errors, times");
+        var command = new Command("list", "List the cluster's modules with their state, code, version, calls, errors and mean call duration.");
         var look = new ApiView(desk, command);
         command.SetAction((parse, cancellation) => look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/modules", stop), Describe, cancellation));
         HelpWithExamples.AddTo(command, """
@@ -41,8 +41,8 @@ internal sealed class ModuleCommands(CliContext desk)
               analytics modules list --watch
               analytics modules list --json | jq '.[] | select(.problems)'
 
-            A version is what the code calls itself, or a number made of its file: all nodes should have the same. mean is the
-            time of one call in the mean, since the nodes started.
+            The version is the one that the code declares, or a hash of its file. All nodes should report the same version.
+            The "mean" column is the mean duration of a call since the nodes started.
             """);
         return command;
     }
@@ -55,65 +55,68 @@ internal sealed class ModuleCommands(CliContext desk)
             ["module", "state", "code…", "?version…", "?>processes", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
             modules.AsArray().Select(module => (IReadOnlyList<string>)
             [
-                Text(module!["module"]), State(module), module["code"]?.ToString() ?? (IsTrue(module["installed"]) ? "the node's own" : "-"),
+                Text(module!["module"]), State(module), module["code"]?.ToString() ?? (IsTrue(module["installed"]) ? "built-in" : "-"),
                 module["versions"] is JsonObject { Count: > 0 } versions
                     ? string.Join(", ", versions.Select(version => versions.Count == 1 ? version.Key : $"{version.Key} on {version.Value}"))
                     : "-",
                 Text(module["processes"]), Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()), Text(module["calls_running"]),
                 Text(module["calls_waiting"]),
-                Calls(module).Sum() is > 0 and var calls
-                    ? string.Create(CultureInfo.InvariantCulture, $"{Number(module["call_seconds"]) * 1000 / calls:0.0} ms")
-                    : "-",
+                Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(module["call_seconds"]) * 1000 / calls) : "-",
             ]));
         return problems.Count == 0 ? table : $"{table}\n\n{string.Join('\n', problems.Select(problem => "- " + Visible(problem)))}";
     }
 
+    /// <summary>Formats the duration of a module call. Durations below a millisecond are shown in microseconds.</summary>
+    internal static string CallDuration(double milliseconds) => milliseconds < 1
+        ? string.Create(CultureInfo.InvariantCulture, $"{milliseconds * 1000:0} µs")
+        : string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0.0} ms");
+
     private static string State(JsonNode module) =>
-        !IsTrue(module["enabled"]) ? "disabled" : module["problems"] is JsonArray { Count: > 0 } ? "DOES NOT RUN" : "runs";
+        !IsTrue(module["enabled"]) ? "disabled" : module["problems"] is JsonArray { Count: > 0 } ? "NOT RUNNING" : "running";
 
     private static IEnumerable<double> Calls(JsonNode module, params string[] outcomes) =>
         (module["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key)).Select(outcome => Number(outcome.Value));
 
     // Windows are long, so a long list is reduced to its last entry, which is the newest.
-    internal static string Summarize(JsonObject members, string more = "; --json shows them") => string.Join('\n', members.Select(member =>
+    internal static string Summarize(JsonObject members, string more = "; use --json to see all") => string.Join('\n', members.Select(member =>
     {
-        var text = member.Value is JsonArray { Count: > ListMax } list ? $"{list.Count} entries, the last: {(list[^1] is { } last ? Json(last) : "null")}"
+        var text = member.Value is JsonArray { Count: > ListMax } list ? $"{list.Count} entries, last: {(list[^1] is { } last ? Json(last) : "null")}"
             : member.Value is { } value ? Json(value) : "null";
         return $"  {Visible(member.Key)}: {Visible(text.Length <= ShownMax ? text : $"{text[..ShownMax]}... ({text.Length} characters{more})")}";
     }));
 
     private Command Reload()
     {
-        var name = new Argument<string>("NAME") { Description = "the module, as modules list has it" };
-        var by = NodeClient.By("who orders it, for the record");
+        var name = new Argument<string>("NAME") { Description = "Module name, as listed by \"modules list\"." };
+        var by = NodeClient.By("Operator name to record in the event log.");
         var command =
-            new Command("reload", "every node takes up a module's code as its files have it now; where it does not load, what runs goes on") { name, by };
+            new Command("reload", "Reload a module's code from its files on every node. A node that cannot load it keeps the previous code.") { name, by };
         var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) => look.ShowAsync(
             parse, (node, stop) =>
             node.PostAsync($"{Root}/modules/reload", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
             answer => string.Join('\n',
                 answer["nodes"]!.AsArray()
-                    .Select(node => Visible($"{node!["node"]}: {(node["problem"] is { } problem ? $"stays as it was: {problem}" : "runs it")}"))),
+                    .Select(node => Visible($"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}"))),
             cancellation, answer => answer["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
 
     private static Command New()
     {
-        var name = new Argument<string>("NAME") { Description = "its name in the pipeline file: letters, digits and underscores" };
-        var python = new Option<bool>("--python") { Description = "a function in Python (default)" };
-        var csharp = new Option<bool>("--csharp") { Description = "a class in C#, in a project of its own" };
+        var name = new Argument<string>("NAME") { Description = "Module name in the pipeline file. Use letters, digits and underscores." };
+        var python = new Option<bool>("--python") { Description = "Create a Python function. This is the default." };
+        var csharp = new Option<bool>("--csharp") { Description = "Create a C# class in its own project." };
         var pipeline = new Option<string?>("--pipeline")
         {
             Description =
-                "the pipeline file that gets its entry; the code goes into the folder modules beside it. Default: cluster-config/pipeline.json or "
-                    + "pipeline.json here; where neither is, cluster-config is made",
+                "Pipeline file to add the module to. The code is written to the \"modules\" directory next to it. [default: cluster-config/pipeline.json or "
+                    + "pipeline.json in the current directory; if neither exists, cluster-config is created]",
         };
-        var command = new Command("new", "writes a module, its test, and its entry in the pipeline file") { name, python, csharp, pipeline };
+        var command = new Command("new", "Create a module and its test, and add the module to the pipeline file.") { name, python, csharp, pipeline };
         command.SetAction(parse =>
         {
-            if (parse.GetValue(python) && parse.GetValue(csharp)) throw new BadArgumentsException("modules new: say --python or --csharp, not both");
+            if (parse.GetValue(python) && parse.GetValue(csharp)) throw new BadArgumentsException("Specify either --python or --csharp, not both.");
             parse.InvocationConfiguration.Output.WriteLine(HelpText.AsTyped(ModuleScaffold.Write(
                 parse.GetValue(name)!, parse.GetValue(csharp) ? ModuleLanguage.CSharp : ModuleLanguage.Python, parse.GetValue(pipeline))));
             return CommandRoot.Done;

@@ -25,23 +25,26 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     public static Option<string> Address() =>
         new(AddressName)
         {
-            Description = $"a node [default: {AddressVariable}, else {LocalAddress}]",
+            Description = $"HTTP API address of any node. [default: {AddressVariable}, else {LocalAddress}]",
             HelpName = "HOST:PORT",
             DefaultValueFactory = _ => DefaultAddress,
         };
 
     public static string DefaultAddress => Environment.GetEnvironmentVariable(AddressVariable) is { Length: > 0 } address ? address : LocalAddress;
 
-    public static Option<bool> Json() => new("--json") { Description = "as JSON" };
+    public static Option<bool> Json() => new("--json") { Description = "Print the output as JSON." };
 
     public static Option<string> By(string says) =>
         new("--by") { Description = says, HelpName = "NAME", DefaultValueFactory = _ => $"{Environment.UserName}@{Environment.MachineName}" };
 
-    private static readonly Option<string?> Token = new("--token") { Description = $"how it knows you; better in {TokenVariable}", HelpName = "TOKEN" };
-    private static readonly Option<string?> Ca = new("--ca") { Description = "PEM of its certificate's authority, if not yet trusted", HelpName = "FILE" };
+    private static readonly Option<string?> Token =
+        new("--token") { Description = $"API bearer token. Prefer the environment variable {TokenVariable}.", HelpName = "TOKEN" };
+    private static readonly Option<string?> Ca =
+        new("--ca") { Description = "CA certificate (PEM) for verifying the node, if the system does not trust its CA.", HelpName = "FILE" };
     private static readonly Option<string?> Certificate =
-        new("--certificate") { Description = "PEM of a client certificate that it knows you by", HelpName = "FILE" };
-    private static readonly Option<string?> Key = new("--key") { Description = "PEM of that one's key [default: in the same file]", HelpName = "FILE" };
+        new("--certificate") { Description = "Client certificate (PEM) for mutual TLS.", HelpName = "FILE" };
+    private static readonly Option<string?> Key =
+        new("--key") { Description = "Private key (PEM) of the client certificate. [default: the --certificate file]", HelpName = "FILE" };
 
     /// <summary>An option that says which node is asked, and how to be known to it.</summary>
     public static bool IsAccess(Option option) => option.Name == AddressName || option == Token || option == Ca || option == Certificate || option == Key;
@@ -66,15 +69,15 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     /// <exception cref="BadArgumentsException">The address is none, or a file cannot be used.</exception>
     public static HttpClient Connect(string address, string? token, string? ca, string? certificate, string? key, TimeSpan answerLimit)
     {
-        if (key is not null && certificate is null) throw new BadArgumentsException("--key: has no meaning without --certificate");
+        if (key is not null && certificate is null) throw new BadArgumentsException("--key requires --certificate.");
         // As an address a number alone would be an IPv4 address, and 8002 none that anybody means.
         if (address.Length > 0 && address.All(char.IsAsciiDigit))
-            throw new BadArgumentsException($"{AddressName} {address}: must be host:port, such as 127.0.0.1:{address}");
+            throw new BadArgumentsException($"{AddressName} {address}: The value must be HOST:PORT, such as 127.0.0.1:{address}.");
         var scheme = ca is null && certificate is null ? "http" : "https";
         if (!Uri.TryCreate(address.Contains("://", StringComparison.Ordinal) ? address : $"{scheme}://{address}", UriKind.Absolute, out var uri)
             || uri.Scheme is not ("http" or "https"))
             throw new BadArgumentsException(
-                $"{AddressName} {address}: must be host:port of a node's API, such as 127.0.0.1:8000 (https://host:port where it has a certificate)");
+                $"{AddressName} {address}: The value must be the HOST:PORT of a node's API, such as 127.0.0.1:8000. For TLS, use https://HOST:PORT.");
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
         if (ca is not null) handler.SslOptions.CertificateChainPolicy = ServerTls.TrustOnly(Pem("--ca", ca, () => ServerTls.Authorities("--ca", ca)));
         if (certificate is not null)
@@ -83,7 +86,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         var http = new HttpClient(handler) { BaseAddress = uri, Timeout = answerLimit };
         if (string.IsNullOrWhiteSpace(token)) return http;
         // What is no token cannot be sent, and must not be shown.
-        if (!AccessOptions.IsBearer(token.Trim())) throw new BadArgumentsException($"--token: must be {AccessOptions.TokenForm}, or a JWT");
+        if (!AccessOptions.IsBearer(token.Trim())) throw new BadArgumentsException($"--token: The value must be a JWT, or {AccessOptions.TokenForm}.");
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
         return http;
     }
@@ -97,7 +100,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         catch (Exception wrong) when (wrong is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException
             or EndpointUnavailableException)
         {
-            throw new BadArgumentsException($"{option} {file}: cannot be used as a PEM file: {wrong.Message}");
+            throw new BadArgumentsException($"{option} {file}: Cannot load the PEM file: {wrong.Message}");
         }
     }
 
@@ -127,35 +130,35 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
                 ? string.Join(", ", silent.SelectMany(nodes => nodes.Split(',')))
                 : "";
             if (nowSilent.Length > 0 && nowSilent != reportedUnreachable)
-                await ReportAsync($"not answering: {nowSilent}; what is told of them comes from the database, or is missing").ConfigureAwait(false);
+                await ReportAsync($"No response from {nowSilent}. Their data comes from the database or is missing.").ConfigureAwait(false);
             reportedUnreachable = nowSilent;
             if (answer.IsSuccessStatusCode && body is not null) return body;
             var why = body is JsonObject failure ? failure["error"]?.ToString() ?? text : text;
             // An order that fails without a word would look like one that has nothing to say.
             if (string.IsNullOrWhiteSpace(why) || body is null)
-                why = $"the node at {http.BaseAddress} answers {(int)answer.StatusCode} and gives no reason: ask again, or another node (--address)";
+                why = $"The node at {http.BaseAddress} returned HTTP {(int)answer.StatusCode} without a reason. Retry, or try another node with --address.";
             if (answer.StatusCode == HttpStatusCode.Unauthorized) why = http.DefaultRequestHeaders.Authorization is null
-                ? $"the node at {http.BaseAddress} wants to know who asks: --token or {TokenVariable}, or --certificate"
+                ? $"The node at {http.BaseAddress} requires authentication. Use --token, {TokenVariable} or --certificate."
                 // Of a JWT the node says what is wrong with it.
                 : answer.Headers.WwwAuthenticate.FirstOrDefault()?.Parameter is { Length: > 0 } wrong
-                ? $"the node at {http.BaseAddress} refuses this token: {wrong} (--token, {TokenVariable})"
-                : $"the node at {http.BaseAddress} does not know this token: its http.tokens has those that it knows (--token, {TokenVariable})";
+                ? $"The node at {http.BaseAddress} rejected the token (--token or {TokenVariable}): {wrong}"
+                : $"The node at {http.BaseAddress} rejected the token (--token or {TokenVariable}). Use a token from the node's http.tokens setting.";
             if (answer.StatusCode == HttpStatusCode.BadRequest) throw new BadArgumentsException(why);
             await ReportAsync(why).ConfigureAwait(false);
         }
         catch (HttpRequestException failure)
         {
             await ReportAsync(
-                $"no node answers at {http.BaseAddress}: {Reason(failure)} (--address names a node's http.host and http.port; analytics node starts one, "
-                    + $"analytics demo a whole system)").ConfigureAwait(false);
+                $"Cannot connect to a node at {http.BaseAddress}: {Reason(failure)}\nSet --address to a node's http.host and http.port. "
+                + "To start a node, run \"analytics node\". To start a complete system, run \"analytics demo\".").ConfigureAwait(false);
         }
         catch (JsonException)
         {
-            await ReportAsync($"what answers at {http.BaseAddress} is not a node of this system (--address)").ConfigureAwait(false);
+            await ReportAsync($"The server at {http.BaseAddress} is not an Analytics.Actors node. Check --address.").ConfigureAwait(false);
         }
         catch (TaskCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            await ReportAsync($"the node at {http.BaseAddress} did not answer within {http.Timeout.TotalSeconds:0} s; another node may (--address)")
+            await ReportAsync($"The node at {http.BaseAddress} did not respond within {http.Timeout.TotalSeconds:0} s. Try another node with --address.")
                 .ConfigureAwait(false);
         }
 
@@ -169,10 +172,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     {
         // So ends a port with TLS a request without it.
         _ when failure.HttpRequestError == HttpRequestError.ResponseEnded && http.BaseAddress is { Scheme: "http" } plain =>
-            $"it ends the connection, as one with a certificate does: try --address https://{plain.Authority}, with --ca FILE where this machine does not "
-                + $"trust that certificate",
+            $"The server closed the connection, so it may require TLS. Try --address https://{plain.Authority}, and add --ca FILE if this machine does not "
+            + "trust the server's certificate.",
         null or SocketException => failure.Message,
-        _ when failure.HttpRequestError == HttpRequestError.SecureConnectionError => $"no TLS connection: {failure.GetBaseException().Message.TrimEnd('.')}",
-        var inner => inner.Message.TrimEnd('.'),
+        _ when failure.HttpRequestError == HttpRequestError.SecureConnectionError => $"The TLS handshake failed: {failure.GetBaseException().Message}",
+        var inner => inner.Message,
     };
 }

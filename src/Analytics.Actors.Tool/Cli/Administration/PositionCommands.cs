@@ -19,14 +19,15 @@ internal sealed class PositionCommands(CliContext desk)
         + "The new uploads have the batch_id and revision of the originals, and results computed from today's windows.\n"
         + "They carry \"reprocessed\": true. A consumer that stores uploads by batch_id should skip them.";
 
-    public Command Command() => new("positions", "how far topics are read, and where reading goes on") { Show(), Set() };
+    public Command Command() => new("positions", "Show or reset the offsets at which topics are read.") { Show(), Set() };
 
     private Command Show()
     {
-        var command = new Command("show", "positions of source topics and of shards' logs, with their gaps; those that no node reads as they are stored");
+        var command = new Command("show",
+            "Show the read offsets and gaps of source topics and shard logs. For a partition that no node reads, show the stored offset.");
         var look = new ApiView(desk, command, isWatched: false, RequestTimeout);
         command.SetAction((parse, cancellation) => look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Path}?limit=10000", stop), lines => Render(
-            ["topic…", ">partition", ">next", "?>end", ">lag", "?>life", "state"],
+            ["topic…", ">partition", ">next", "?>end", ">lag", "?>incarnation", "state"],
             ((JsonArray)lines).Select(line => (IReadOnlyList<string>)
             [
                 Text(line!["topic"]), Text(line["partition"]), Text(line["next"]), Text(line["end"]), Text(line["lag"]), Text(line["incarnation"]), State(line),
@@ -36,31 +37,32 @@ internal sealed class PositionCommands(CliContext desk)
 
     private Command Set()
     {
-        var topic = new Argument<string>("TOPIC") { Description = "a source topic" };
+        var topic = new Argument<string>("TOPIC") { Description = "Source topic." };
         var to = new Option<string>("--to")
         {
-            Description = $"{PositionText.Form} (the first record that is not older; without a zone in the pipeline's)",
+            Description = $"New position: {PositionText.Form}. A time selects the first record at or after it. "
+                + "A time without an offset is in the pipeline's time zone.",
             Required = true,
         };
-        var partition = new Option<int?>("--partition") { Description = "this one only; default: all" };
-        var by = NodeClient.By("who sets it, for the record");
-        var command = new Command("set", "where reading of a topic goes on, while nodes run") { topic, to, partition, by };
+        var partition = new Option<int?>("--partition") { Description = "Change only this partition. [default: all partitions]" };
+        var by = NodeClient.By("Operator name to record with the change.");
+        var command = new Command("set", "Reset the read offsets of a source topic while the nodes are running.") { topic, to, partition, by };
         var look = new ApiView(desk, command, isWatched: false, RequestTimeout);
         command.SetAction((parse, cancellation) =>
         {
             if (!PositionText.TryRead(parse.GetValue(to)!, Core.Times.LocalClock.Utc, out var place))
-                throw new BadArgumentsException($"--to {parse.GetValue(to)}: must be {PositionText.Form}");
+                throw new BadArgumentsException($"--to {parse.GetValue(to)}: The value must be {PositionText.Form}.");
             if (place.Kind != StartKind.Latest) parse.InvocationConfiguration.Error.WriteLine(RewindWarning);
             var body = new JsonObject { ["topic"] = parse.GetValue(topic), ["to"] = parse.GetValue(to), ["by"] = parse.GetValue(by) };
             if (parse.GetValue(partition) is { } one) body["partition"] = one;
             return look.ShowAsync(parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
-                $"{line!["topic"]}[{line["partition"]}] goes on at {line["next"]}{(line["from"] is { } from ? $" instead of {from}" : "")}, "
-                    + $"incarnation {line["incarnation"]}")), cancellation);
+                $"{line!["topic"]}[{line["partition"]}] resumes at offset {line["next"]}{(line["from"] is { } from ? $" instead of {from}" : "")} "
+                    + $"(incarnation {line["incarnation"]}).")), cancellation);
         });
         HelpWithExamples.AddTo(command, """
-            The nodes that read it go there within seconds; the jump is recorded with who set it and when. Set forward, the
-            records between are skipped. Set backward, they are processed again with the stations' current windows. Their uploads
-            reuse the original batch_id and carry "reprocessed": true.
+            The nodes that read the topic seek to the new offsets within seconds. The change is recorded with the operator name and the time.
+            Moving forward skips the records in between. Moving backward reprocesses them with the stations' current windows.
+            The resulting uploads reuse the original batch_id and carry "reprocessed": true.
 
             Examples:
               analytics positions set SCHEDULE-CAR-ORDER --to earliest
@@ -73,7 +75,7 @@ internal sealed class PositionCommands(CliContext desk)
     {
         var gap = line["gap"] is { } found ? $"{Time(found["at"])}: {found["from"] ?? "?"} to {found["to"] ?? "?"}, {found["reason"]}" : "";
         if (line["stopped"] is { } stopped) return $"STOPPED: {stopped}";
-        if (IsTrue(line["wanted"])) return $"to be taken up: {gap}";
-        return gap.Length > 0 ? $"gap {gap}" : IsTrue(line["here"]) ? $"read by {line["node"]}" : "as stored";
+        if (IsTrue(line["wanted"])) return $"reset pending: {gap}";
+        return gap.Length > 0 ? $"gap {gap}" : IsTrue(line["here"]) ? $"read by {line["node"]}" : "stored offset";
     }
 }

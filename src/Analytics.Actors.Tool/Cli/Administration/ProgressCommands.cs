@@ -12,7 +12,7 @@ internal sealed class ProgressCommands(CliContext desk)
 
     public Command Shards()
     {
-        var command = new Command("shards", "every shard: its owner and phase, stations, what it has read, holds and owes");
+        var command = new Command("shards", "List all shards with their owner, phase, stations, lag and pending work.");
         var look = new ApiView(desk, command);
         command.SetAction((parse, cancellation) => look.ShowAsync(parse, GetShardsAsync, shards => Render(
             [
@@ -24,7 +24,7 @@ internal sealed class ProgressCommands(CliContext desk)
                 Text(shard!["shard"]), Text(shard["node"]), Text(shard["phase"]), Text(shard["epoch"]), Count(shard["stations"]),
                 Count(shard["stations_in_memory"]), Count(shard["lag"]),
                 Count(shard["waiting_records"]), Count(shard["running_calls"]), Count(shard["batches"]), Count(shard["outbox"]), Text(shard["checkpoint"]),
-                IsTrue(shard["full"]) ? "full, reading pauses" : Number(shard["missing_records"]) > 0 ? $"{shard["missing_records"]} records missing"
+                IsTrue(shard["full"]) ? "full (backpressure)" : Number(shard["missing_records"]) > 0 ? $"{shard["missing_records"]} records missing"
                     : Stale(shard),
             ])), cancellation));
         HelpWithExamples.AddTo(command, """
@@ -33,17 +33,17 @@ internal sealed class ProgressCommands(CliContext desk)
               analytics shards --watch 1
               analytics shards --json | jq '.[] | select(.lag > 0)'
 
-            lag is what waits in a shard's logs; waiting are records in hand whose stations are being loaded.
+            The "lag" column counts unread records in the shard's logs. The "waiting" column counts records that wait for their station to load.
             """);
         return command;
     }
 
     public Command Batches()
     {
-        var limit = new Option<int>("--limit") { Description = "at most so many, 1 to 10000", DefaultValueFactory = _ => 50 };
-        var module = new Option<string?>("--module") { Description = "of this module" };
-        var open = new Option<bool>("--open") { Description = "only those that are not over" };
-        var command = new Command("batches", "batches that wait for answers, the oldest first, then those that are over and kept for late answers")
+        var limit = new Option<int>("--limit") { Description = "Maximum number of batches, 1 to 10000.", DefaultValueFactory = _ => 50 };
+        var module = new Option<string?>("--module") { Description = "List only the batches of this module." };
+        var open = new Option<bool>("--open") { Description = "List only batches that are not closed." };
+        var command = new Command("batches", "List open batches, oldest first, followed by closed batches that are kept for late outcomes.")
         {
             module, open, limit,
         };
@@ -62,12 +62,12 @@ internal sealed class ProgressCommands(CliContext desk)
                         [.. found.Where(batch => (parse.GetValue(module) is not { } name || Text(batch!["module"]) == name)
                             && (!parse.GetValue(open) || batch!["ended"] is null))
                     .Take(most).Select(batch => batch!.DeepClone())]);
-            }, batches => ((JsonArray)batches).Count == 0 ? "no batches" : Render(
-                ["batch", "module…", "?node…", "?>shard", "state", ">answered", ">expected", ">age", ">deadline", "?>revision", "waits for…"],
+            }, batches => ((JsonArray)batches).Count == 0 ? "No batches." : Render(
+                ["batch", "module…", "?node…", "?>shard", "state", ">outcomes", ">expected", ">age", ">deadline", "?>revision", "waiting for…"],
                 ((JsonArray)batches).Select(batch => (IReadOnlyList<string>)
                 [
                     Text(batch!["batch_id"]), Text(batch["module"]), Text(batch["node"]), Text(batch["shard"]),
-                    batch["ended"] is not null ? "over" : IsTrue(batch["open"]) ? "open" : "not announced",
+                    batch["ended"] is not null ? "closed" : IsTrue(batch["open"]) ? "open" : "not announced",
                     Text(batch["answered"]), Text(batch["expected"]), Ago(batch["opened"], look.Now),
                     Until(batch["deadline"], look.Now),
                     Text(batch["revision"]), string.Join(' ', batch["waits_for"]!.AsArray().Select(Text)),
@@ -83,7 +83,7 @@ internal sealed class ProgressCommands(CliContext desk)
 
     public Command Sources()
     {
-        var command = new Command("sources", "every source partition: who reads it, position, end, lag, last record, rate");
+        var command = new Command("sources", "List all source partitions with their node, position, end offset, lag, last record and rate.");
         var look = new ApiView(desk, command);
         command.SetAction((parse, cancellation) => look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => Render(
             ["topic…", ">partition", "node…", ">position", "?>end", ">lag", "?last record", ">age", ">records/s", "state"],
@@ -99,7 +99,7 @@ internal sealed class ProgressCommands(CliContext desk)
               analytics sources --watch
               analytics sources --json | jq 'map(.lag // 0) | add'
 
-            last record is the time of the newest record that a node has read since its start; positions show has the gaps.
+            The "last record" column is the timestamp of the newest record that the node has read since it started. Use "positions show" to see gaps.
             """);
         return command;
     }
@@ -109,7 +109,7 @@ internal sealed class ProgressCommands(CliContext desk)
 
     // A node that does not answer, of which the database tells what it last knew.
     private static string Stale(JsonNode line) =>
-        IsTrue(line["stale"]) ? line["age_seconds"] is { } age ? $"as of {Span(Number(age))} ago" : "as the database has it" : "";
+        IsTrue(line["stale"]) ? line["age_seconds"] is { } age ? $"as of {Span(Number(age))} ago" : "from the database" : "";
 
     // Also lists the shards that no node reports.
     private static async Task<JsonNode?> GetShardsAsync(NodeClient node, CancellationToken cancellation)

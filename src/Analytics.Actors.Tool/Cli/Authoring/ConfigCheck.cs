@@ -46,7 +46,8 @@ internal static class ConfigCheck
         [
             .. doubts.Select(doubt => $"{doubt.File}: {doubt.Path}: warning: value \"{doubt.Value}\": {doubt.Rule}"),
             .. (pipeline.Configuration is { } given ? ModuleCatalog.WithoutCode(given) : []).Select(name =>
-                $"{file}: modules.{name}: warning: enabled, without \"code\", and none of the built-in modules: it answers nothing ({CallOutcome.NoCode})"),
+                $"{file}: modules.{name}: warning: the module is enabled but has no \"code\" and is not built in, so it returns no results "
+                + $"({CallOutcome.NoCode})"),
         ];
         if (json) WriteJson(problems, warnings, pipeline.Configuration, output);
         else if (problems.Count > 0) problems.ForEach(problem => error.WriteLine(problem));

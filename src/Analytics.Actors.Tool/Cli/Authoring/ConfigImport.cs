@@ -35,14 +35,14 @@ internal static class ConfigImport
         if (text is null && (!IsPython(file) || encoding is not null || problems.Errors[0].Path == "(file)")) throw Unreadable(problems);
         foreach (var written in new[] { nodeFile, pipelineFile })
         {
-            if (!force && File.Exists(written)) throw new BadArgumentsException($"{written} exists already; --force overwrites it");
+            if (!force && File.Exists(written)) throw new BadArgumentsException($"{written} already exists. Use --force to overwrite it.");
         }
 
         var source = Read(file, text, encoding, environment ?? NodeConfiguration.ProcessEnvironment()) ?? throw Unreadable(problems);
         if (source.Values.Count == 0)
             throw new BadArgumentsException(
-                $"{file}: nothing in it is a configuration of the Python "
-                    + $"library{string.Concat(source.Unparsed.Select(part => $"{Environment.NewLine}line {part.Line}: {part.Why}"))}");
+                $"{file} contains no configuration of the Python library."
+                + string.Concat(source.Unparsed.Select(part => $"{Environment.NewLine}line {part.Line}: {part.Why}")));
         var defaults =
             (JsonObject)JsonNode.Parse(InputFiles.Json(File.Exists(InputFiles.PipelinePath) ? InputFiles.PipelinePath : InputFiles.ShippedPipeline),
                 documentOptions: Lenient)!;
@@ -104,7 +104,7 @@ internal static class ConfigImport
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
-            throw new BadArgumentsException($"{nodeFile} or {pipelineFile} cannot be written: {refused.Message}");
+            throw new BadArgumentsException($"Cannot write {nodeFile} or {pipelineFile}: {refused.Message}");
         }
         finally
         {
@@ -113,7 +113,7 @@ internal static class ConfigImport
 
         throw new BadArgumentsException(
             string.Join(Environment.NewLine,
-                [$"{file} cannot be imported as it is, nothing was written:", .. problems.Select(problem => problem.ToString()),
+                [$"Cannot import {file}. No files were written. Fix these problems:", .. problems.Select(problem => problem.ToString()),
                     .. remarks.Select(remark => $"{file} line {remark.Line}: {remark.Text}")]));
     }
 
@@ -121,8 +121,8 @@ internal static class ConfigImport
         string nodeFile, string pipelineFile, ImportResult imported, IReadOnlyList<UnparsedLine> rest, IReadOnlyList<ImportRemark> remarks, bool hasBrokers,
         TextWriter output)
     {
-        foreach (var (fate, title) in new[] { (KeyOutcome.Taken, "taken over as"), (KeyOutcome.NotNeeded, "not needed, because"),
-            (KeyOutcome.Refused, "cannot be taken over, because"), (KeyOutcome.NotKnown, "not known, so nothing was written as") })
+        foreach (var (fate, title) in new[] { (KeyOutcome.Taken, "Imported"), (KeyOutcome.NotNeeded, "Not needed"),
+            (KeyOutcome.Refused, "Cannot be imported"), (KeyOutcome.NotKnown, "Value unknown, not written") })
         {
             var keys = imported.Keys.Where(key => key.Fate == fate).ToList();
             if (keys.Count == 0) continue;
@@ -130,16 +130,16 @@ internal static class ConfigImport
             foreach (var key in keys) output.WriteLine($"  {key.Key}: {key.Text}");
         }
 
-        if (remarks.Count > 0) output.WriteLine("look through:");
+        if (remarks.Count > 0) output.WriteLine("Review these lines:");
         foreach (var remark in remarks) output.WriteLine($"  line {remark.Line}: {remark.Text}");
-        if (rest.Count > 0) output.WriteLine("not understood:");
+        if (rest.Count > 0) output.WriteLine("Could not be parsed:");
         foreach (var part in rest) output.WriteLine($"  line {part.Line}: {part.Why}");
-        output.WriteLine($"written: {nodeFile}, {pipelineFile}");
+        output.WriteLine($"Wrote {nodeFile} and {pipelineFile}.");
         if (!hasBrokers)
-            output.WriteLine($"missing: the brokers. Set {Brokers}, or write \"bootstrapServers\" under \"kafka\" in {nodeFile}; no node starts without");
+            output.WriteLine($"A node cannot start without Kafka brokers. Set {Brokers}, or add \"bootstrapServers\" under \"kafka\" in {nodeFile}.");
         output.WriteLine(HelpText.AsTyped(
-            $"next: analytics config check --pipeline {pipelineFile} --config {nodeFile}; choose \"store\" (a PostgreSQL database by DATABASE_URL) and "
-                + $"enable the modules that have code"));
+            $"Next steps:\n  Run \"analytics config check --pipeline {pipelineFile} --config {nodeFile}\".\n"
+            + "  Configure \"store\", or set DATABASE_URL to use PostgreSQL.\n  Enable the modules that have code."));
     }
 
     private static JsonObject Report(

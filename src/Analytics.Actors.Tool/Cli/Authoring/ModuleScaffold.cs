@@ -27,7 +27,7 @@ internal static class ModuleScaffold
         var written = Write(name, language, InputFiles.ShippedPipeline, InputFiles.PipelinePath);
         if (!File.Exists(InputFiles.NodeConfigPath))
             File.WriteAllText(InputFiles.NodeConfigPath, File.ReadAllText(Path.Combine(AppContext.BaseDirectory, InputFiles.NodeConfigPath)));
-        return $"made: {InputFiles.PipelinePath}, the topics and modules; {InputFiles.NodeConfigPath}, a node on this machine\n{written}";
+        return $"Created {InputFiles.PipelinePath} (topics and modules) and {InputFiles.NodeConfigPath} (a local node).\n{written}";
     }
 
     // The pipeline is read from one file and written to another, which may be the same.
@@ -35,14 +35,14 @@ internal static class ModuleScaffold
     {
         if (name.Length is 0 or > 100 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') || !char.IsAsciiLetter(name[0]))
             throw new BadArgumentsException(
-                $"{name}: a new module's name must be 1 to 100 letters, digits and underscores, a letter first: its files are named after it");
+                $"\"{name}\" is not a valid module name. It is used in file names, so use 1 to 100 letters, digits and underscores, starting with a letter.");
         if (language == ModuleLanguage.Python && IsTaken(name))
-            throw new BadArgumentsException($"{name}: Python has a module of that name, which every other module would lose; take another one");
+            throw new BadArgumentsException($"\"{name}\" would shadow a Python module of the same name for all other modules. Choose another name.");
         var pipeline = InputFiles.Pipeline(source);
-        if (pipeline.Modules.ContainsKey(name)) throw new BadArgumentsException($"{name}: {pipelineFile} has a module of that name already");
+        if (pipeline.Modules.ContainsKey(name)) throw new BadArgumentsException($"Module \"{name}\" already exists in {pipelineFile}.");
         var topic = pipeline.Topics.ContainsKey(Topic)
             ? Topic
-            : pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile}: has no topic that a module could read");
+            : pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
         var type = Template.TypeName(name);
         var folder = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", CodeOptions.DefaultFolder);
         var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder) : CSharp(type, name, folder);
@@ -51,10 +51,10 @@ internal static class ModuleScaffold
         var wrong = PipelineReader.Read(Encoding.UTF8.GetBytes(text), pipelineFile).Problems;
         if (wrong.Count > 0)
             throw new BadArgumentsException(
-                $"{pipelineFile}: the entry cannot be added by itself ({wrong[0].Rule}); add under \"modules\":\n\"{name}\": {{ \"topics\": [\"{topic}\"], "
+                $"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n\"{name}\": {{ \"topics\": [\"{topic}\"], "
                     + $"\"code\": \"{code}\" }}");
         if (files.FirstOrDefault(file => File.Exists(file.Path)) is { Path: not null } taken)
-            throw new BadArgumentsException($"{taken.Path}: is there already");
+            throw new BadArgumentsException($"{taken.Path} already exists.");
         foreach (var (path, content) in files)
         {
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
@@ -62,8 +62,8 @@ internal static class ModuleScaffold
         }
 
         File.WriteAllText(pipelineFile, text);
-        return $"written: {string.Join(", ", files.Select(file => file.Path))}\nadded "
-            + $"to {pipelineFile}: {name}\nnext:\n{string.Join('\n', next.Concat(NextSteps(name, pipelineFile, topic)).Select(line => "  " + line))}";
+        return $"Created {string.Join(", ", files.Select(file => file.Path))}.\nAdded {name} to {pipelineFile}.\n"
+            + $"Next steps:\n{string.Join('\n', next.Concat(NextSteps(name, pipelineFile, topic)).Select(line => "  " + line))}";
     }
 
     // Where there is no Python, nobody can tell.
@@ -122,7 +122,7 @@ internal static class ModuleScaffold
             ],
             [
                 .. ProgramName.IsInstalled
-                    ? ["dotnet nuget add source FOLDER     # where the program was installed from, if that is none of your sources yet"]
+                    ? ["dotnet nuget add source FOLDER     # the package source of this tool, if it is not yet one of your sources"]
                     : Array.Empty<string>(),
                 $"dotnet build {project}",
                 $"dotnet test {tests}",
@@ -131,17 +131,17 @@ internal static class ModuleScaffold
 
     private static IEnumerable<string> NextSteps(string name, string pipeline, string topic) =>
     [
-        $"analytics config apply {pipeline}     # where nodes run already",
-        $"analytics modules try {name} --station ID --watch     # whenever you save it, with what a running cluster has of a station",
+        $"analytics config apply {pipeline}     # deploy the module to a running cluster",
+        $"analytics modules try {name} --station ID --watch     # call it on every save, with a station's live data",
         // They send nothing else than their own topics.
-        .. topic == Topic ? ["analytics demo     # calls it for simulated stations"] : Array.Empty<string>(),
+        .. topic == Topic ? ["analytics demo     # run it with simulated stations"] : Array.Empty<string>(),
     ];
 
     // An installed program is gone with its next version, and elsewhere on the next machine: its packages are not. One that was built or
     // unpacked has no packages, but its folder.
     private static string FromPackage(string reference) => $"""
-          <!-- From where the program was installed from: if that is none of your sources (dotnet nuget list source), dotnet nuget add source
-               FOLDER adds it. -->
+          <!-- This package comes from the same source as the analytics tool. If "dotnet nuget list source" does not show that source,
+               add it with "dotnet nuget add source FOLDER". -->
           <ItemGroup>
             <PackageReference {reference} />
           </ItemGroup>
@@ -149,7 +149,7 @@ internal static class ModuleScaffold
 
     private static string FromProgram(string project, params string[] items) => $"""
           <PropertyGroup>
-            <!-- The folder of the program analytics. -->
+            <!-- The directory that contains the analytics tool. -->
             <Analytics Condition="'$(Analytics)' == ''">{Path.GetRelativePath(Path.GetFullPath(project), AppContext.BaseDirectory).TrimEnd('/')}</Analytics>
           </PropertyGroup>
           <ItemGroup>

@@ -17,24 +17,24 @@ internal sealed class SuggestCommand
 {
     private const int DefaultLast = 2_000;
 
-    private readonly Argument<string> source = new("TOPIC or FILE") { Description = "a topic of your Kafka, or a file of records as trace reads it" };
-    private readonly Option<string?> topic = new("--topic") { Description = "the topic's name, for a file that names none", HelpName = "NAME" };
+    private readonly Argument<string> source = new("TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
+    private readonly Option<string?> topic = new("--topic") { Description = "Topic name, if the file specifies none or several.", HelpName = "NAME" };
     private readonly Option<int> last = new("--last")
     {
-        Description = "so many records are looked at, the newest",
+        Description = "Number of latest records to sample.",
         HelpName = "N",
         DefaultValueFactory = _ => DefaultLast,
     };
     private readonly Option<string?> write = new("--write")
     {
-        Description = "puts the declaration into this pipeline file, which is made if it is missing",
+        Description = "Add the declaration to this pipeline file. The file is created if it does not exist.",
         HelpName = "FILE",
     };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
 
     public Command Command()
     {
-        var command = new Command("suggest", "proposes how a topic is declared, by its records, and shows the windows of three stations")
+        var command = new Command("suggest", "Generate a topic declaration from sample records, and preview the windows of three stations.")
         {
             source, topic, last, write, encoding,
         };
@@ -45,7 +45,7 @@ internal sealed class SuggestCommand
             var (pipeline, name, records) = given == "-" || File.Exists(given)
                 ? OfFile(parse, platform.PipelineFile(parse), given)
                 : await OfKafkaAsync(parse, platform, given, cancellation).ConfigureAwait(false);
-            if (records.Count == 0) throw new BadArgumentsException($"{given}: holds no record to go by");
+            if (records.Count == 0) throw new BadArgumentsException($"{given} contains no records to sample.");
             // Times without a zone are of the clock of the file that the declaration goes into.
             var clock = parse.GetValue(write) is not { } into ? pipeline.TimeZone
                 : (File.Exists(into) ? ConfigurationFile.ReadPipeline(into).Configuration?.TimeZone : null) ?? PipelineReader.DefaultTimeZone;
@@ -56,13 +56,13 @@ internal sealed class SuggestCommand
             {
                 var members = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
                 members.Remove("_data_quality");
-                await output.WriteLineAsync($"window of station {Tables.Visible(input.Station)}\n{ModuleCommands.Summarize(members, "")}\n").ConfigureAwait(
+                await output.WriteLineAsync($"Window of station {Tables.Visible(input.Station)}\n{ModuleCommands.Summarize(members, "")}\n").ConfigureAwait(
                     false);
             }
 
             await output.WriteLineAsync(HelpText.AsTyped(parse.GetValue(write) is { } file
                 ? Write(file, name, suggested.Text)
-                : "next: look it through, and put it into \"topics\" of your pipeline file (--write FILE does), then: analytics config apply FILE"))
+                : "Review the declaration and add it to \"topics\" in your pipeline file, or use --write FILE. Then run \"analytics config apply FILE\"."))
                 .ConfigureAwait(false);
             return CommandRoot.Done;
         });
@@ -72,7 +72,7 @@ internal sealed class SuggestCommand
               analytics config suggest METERS --write pipeline.json
               analytics config suggest saved.jsonl --topic METERS
 
-            Comments say what was seen, and what is not sure.
+            Comments in the declaration describe what the samples contain and what is uncertain.
             """);
         return command;
     }
@@ -85,8 +85,8 @@ internal sealed class SuggestCommand
         var topics = records.Select(record => record.Topic).Distinct().ToList();
         var name = parse.GetValue(topic) ?? (topics is [var only] ? only : null)
             ?? throw new BadArgumentsException(topics.Count > 1
-                ? $"{file}: has records of {string.Join(", ", topics.Select(other => other ?? "no topic"))}: say --topic, which of them"
-                : $"{file}: names no topic: say --topic NAME");
+                ? $"{file} contains records of several topics: {string.Join(", ", topics.Select(other => other ?? "no topic"))}. Select one with --topic."
+                : $"{file} does not specify a topic. Use --topic NAME.");
         return (pipeline, name, [.. records.Where(record => record.Topic == name).TakeLast(parse.GetValue(last))]);
     }
 
@@ -107,9 +107,9 @@ internal sealed class SuggestCommand
         // A file without any topic is none yet, so it is read as text first.
         var text = InputFiles.Json(file);
         var whole = JsonNode.Parse(text, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
-        var topics = whole?["topics"] as JsonObject ?? throw new BadArgumentsException($"{file}: has no \"topics\"");
-        if (topics.ContainsKey(topic)) throw new BadArgumentsException($"{file}: declares {topic} already: compare it with the above");
+        var topics = whole?["topics"] as JsonObject ?? throw new BadArgumentsException($"{file} has no \"topics\" section.");
+        if (topics.ContainsKey(topic)) throw new BadArgumentsException($"{file} already declares {topic}. Compare it with the declaration above.");
         File.WriteAllText(file, ModuleScaffold.AddEntry(text, "topics", declaration, topics.Count > 0));
-        return $"added to {file}: {topic}\nnext: look it through, then: analytics config plan {file}, and analytics config apply {file}";
+        return $"Added {topic} to {file}.\nReview the declaration, then run \"analytics config plan {file}\" and \"analytics config apply {file}\".";
     }
 }

@@ -14,10 +14,10 @@ internal static class TraceCommand
     {
         var pipeline = InputFiles.Pipeline(pipelineFile);
         var records = InputFiles.Records(file, encoding);
-        if (string.IsNullOrWhiteSpace(records)) await error.WriteLineAsync($"{file}: holds no record").ConfigureAwait(false);
+        if (string.IsNullOrWhiteSpace(records)) await error.WriteLineAsync($"{file} contains no records.").ConfigureAwait(false);
         await using var modules = LocalModules.Load(pipeline, NodeConfiguration.CodeFor(pipelineFile), error);
         foreach (var name in ModuleCatalog.WithoutCode(pipeline))
-            await error.WriteLineAsync($"module {name} has no code: unless the records answer for it, it answers nothing ({CallOutcome.NoCode})")
+            await error.WriteLineAsync($"Module {name} has no code. It returns no results ({CallOutcome.NoCode}) unless the input has \"answer\" lines for it.")
                 .ConfigureAwait(false);
         // One write of what was gathered, instead of a flush per line.
         using var buffered = new StringWriter();

@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -21,27 +19,28 @@ internal sealed class TryCommand
 {
     private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(60);
 
-    private readonly Argument<string> name = new("NAME") { Description = "the module, as the pipeline file names it" };
+    private readonly Argument<string> name = new("NAME") { Description = "Module name in the pipeline file." };
     private readonly Option<string?> records = new("--records")
     {
-        Description = "what analytics records writes, or other records that trace reads; - for standard input. The module gets what its last call would",
+        Description = "File of records, as written by \"analytics records\" or in another format that \"trace\" reads. Use - for standard input. "
+            + "The module receives the input of the last call that the records trigger.",
         HelpName = "FILE",
     };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly Option<string?> topic = CommandRoot.TopicOption();
     private readonly Option<string?> station = new("--station")
     {
-        Description = "a station of a running cluster: the module gets what a call would now; with --records one of theirs",
+        Description = "Use this station's current data from a running cluster. With --records, select this station from the records.",
         HelpName = "ID",
     };
     private readonly Option<string?> pipeline = new("--pipeline")
     {
-        Description = "the pipeline file [default: the node's]; code is also looked for in the folder modules beside it",
+        Description = "Pipeline file. The \"modules\" directory next to it is also searched for code. [default: the node's pipeline]",
         HelpName = "FILE",
     };
     private readonly Option<string?> config = CommandRoot.ConfigOption();
     private readonly Option<string[]> set = CommandRoot.SetOption();
-    private readonly Option<bool> watch = new("--watch") { Description = "call it again whenever its code, or code beside it, is saved, until Ctrl-C" };
+    private readonly Option<bool> watch = new("--watch") { Description = "Call the module again whenever its code, or code next to it, is saved." };
     private readonly CliContext desk;
     private readonly ApiView look;
     private readonly Command command;
@@ -52,7 +51,7 @@ internal sealed class TryCommand
     public TryCommand(CliContext desk)
     {
         this.desk = desk;
-        command = new Command("try", "calls a module once, here, and shows input, result and traceback; uploads nothing")
+        command = new Command("try", "Call a module once locally and print its input and its result or traceback. Nothing is uploaded.")
         {
             name, records, encoding, topic, station, watch, pipeline, config, set,
         };
@@ -64,7 +63,7 @@ internal sealed class TryCommand
         command.SetAction((parse, cancellation) =>
         {
             if (parse.GetValue(records) is null && parse.GetValue(station) is null)
-                throw new BadArgumentsException("modules try: say --records FILE, or --station ID");
+                throw new BadArgumentsException("\"modules try\" requires --records FILE or --station ID.");
             return parse.GetValue(watch) ? WatchAsync(parse, cancellation) : OnceAsync(parse, Read(parse), cancellation);
         });
         HelpWithExamples.AddTo(command, """
@@ -72,8 +71,9 @@ internal sealed class TryCommand
               analytics modules try peak_power --station 4403001
               analytics modules try peak_power --records sample.jsonl --watch
 
-            Interpreter, folders, pool and time-out are those of a node that is started here with the same --config and --set.
-            Exit code 0: it gave a result, or nothing; 1: it raised. What it prints stands on stderr.
+            The module runs with the same interpreter, directories, worker pool and timeout as a node started here with the same --config and --set.
+            Anything that the module prints goes to standard error. The exit code is 0 if the module returns, with or without a result,
+            and 1 if it raises an exception.
             """);
         return command;
     }
@@ -104,10 +104,10 @@ internal sealed class TryCommand
                     await error.WriteLineAsync(HelpText.AsTyped(mistake.Message)).ConfigureAwait(false);
                 }
 
-                await error.WriteLineAsync("\nwaiting until a file is saved; Ctrl-C ends it").ConfigureAwait(false);
+                await error.WriteLineAsync("\nWaiting for file changes. Press Ctrl-C to stop.").ConfigureAwait(false);
                 await error.FlushAsync(cancellation).ConfigureAwait(false);
                 var file = await saved.NextAsync(desk.Time, cancellation).ConfigureAwait(false);
-                await error.WriteLineAsync($"\n{Visible(Path.GetRelativePath(".", file))} was saved").ConfigureAwait(false);
+                await error.WriteLineAsync($"\n{Visible(Path.GetRelativePath(".", file))} was saved.").ConfigureAwait(false);
             }
         }, cancellation);
     }
@@ -118,16 +118,16 @@ internal sealed class TryCommand
         var isRecorded = parse.GetValue(records) is not null;
         var configured = InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
-            throw new BadArgumentsException($"{wanted}: the pipeline has no such module{NearestName.Suggest(wanted, configured.Modules.Keys)}");
+            throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
         configured = EnableOnly(configured, wanted, isRecorded);
         var error = parse.InvocationConfiguration.Error;
         await using var modules = LocalModules.Load(configured, options.Code, error, options.WorkersOf, text =>
         {
             // Why this one does not load is said once, at the end.
-            if (!text.StartsWith($"module {wanted} ", StringComparison.Ordinal)) error.WriteLine(text);
+            if (!text.StartsWith($"Module {wanted} ", StringComparison.Ordinal)) error.WriteLine(text);
         });
         var module = modules.ByName.GetValueOrDefault(wanted)
-            ?? throw new BadArgumentsException($"{wanted}: has no \"code\" in {options.Pipeline}, and is none of the node's own");
+            ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
         ModuleInput? given = null;
         if (isRecorded) given = RecordedInput(parse, configured, modules.ByName, wanted);
         else
@@ -148,7 +148,8 @@ internal sealed class TryCommand
                     var called = configured.Modules[wanted];
                     var source = (called.TriggerTopics ?? called.Topics).MinBy(read => configured.Topics[read].OutputOf is null ? 0 : 1);
                     throw new BadArgumentsException(
-                        $"{refused.Message}\nbefore that: analytics records {source} --station {id} | analytics modules try {wanted} --records -");
+                        $"{refused.Message}\nTo try the module before you deploy it, run: "
+                        + $"analytics records {source} --station {id} | analytics modules try {wanted} --records -");
                 }
             }).ConfigureAwait(false);
             if (shown != CommandRoot.Done) return shown;
@@ -185,12 +186,12 @@ internal sealed class TryCommand
         var calls = PipelineRun.Run(configured, all, file, text, parse.GetValue(topic)).InputsOf(wanted);
         if (calls.Count == 0)
             throw new BadArgumentsException(
-                $"{wanted} is not called for these records: it reads {string.Join(", ", configured.Modules[wanted].Topics)}; analytics trace shows what "
-                    + $"becomes of them");
+                $"These records do not trigger {wanted}, which reads {string.Join(", ", configured.Modules[wanted].Topics)}. "
+                + "Run \"analytics trace\" to see how they are processed.");
         return parse.GetValue(station) is not { } id ? calls[^1]
             : calls.LastOrDefault(call => call.Station == id)
             ?? throw new BadArgumentsException(
-                $"{wanted} is not called for station {id} by these records{NearestName.Suggest(id, [.. calls.Select(call => call.Station).Distinct()])}");
+                $"These records do not trigger {wanted} for station {id}.{UsageErrors.DidYouMean(id, calls.Select(call => call.Station).Distinct())}");
     }
 
     private static async Task<int> CallAsync(
@@ -198,10 +199,10 @@ internal sealed class TryCommand
     {
         // What it takes to load it is none of its call's time.
         if (module is PythonModule python && await python.Workers.LoadAsync().WaitAsync(LoadLimit, cancellation).ConfigureAwait(false) is { } reason)
-            throw new BadArgumentsException($"{module.Name} cannot be loaded: {reason}");
-        if (module is MissingModule missing) throw new BadArgumentsException($"{module.Name} cannot be loaded: {missing.Reason}");
+            throw new BadArgumentsException($"Cannot load module {module.Name}: {reason}");
+        if (module is MissingModule missing) throw new BadArgumentsException($"Cannot load module {module.Name}: {missing.Reason}");
         var given = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
-        if (!asJson) await output.WriteLineAsync($"input of station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);
+        if (!asJson) await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);
         var begun = Stopwatch.GetTimestamp();
         try
         {
@@ -215,14 +216,15 @@ internal sealed class TryCommand
             var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
             await output.WriteLineAsync(asJson
                 ? Json(new JsonObject { ["module"] = module.Name, ["input"] = given, ["result"] = returned, ["milliseconds"] = Math.Round(took, 3) })
-                : string.Create(CultureInfo.InvariantCulture,
-                    $"result after {took:0.0} ms\n{(returned is null ? "  nothing" : ModuleCommands.Summarize(returned.AsObject()))}")).ConfigureAwait(false);
+                : $"Result after {ModuleCommands.CallDuration(took)}\n{(returned is null ? "  no result" : ModuleCommands.Summarize(returned.AsObject()))}")
+                .ConfigureAwait(false);
             return CommandRoot.Done;
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
             var line = failure is ModuleCallException ? failure.Message
-                : failure is TimeoutException ? $"no answer within {limit.TotalMilliseconds:0} ms" : $"{failure.GetType().Name}: {failure.Message}";
+                : failure is TimeoutException ? $"TimeoutException: The module did not return within {limit.TotalMilliseconds:0} ms."
+                : $"{failure.GetType().Name}: {failure.Message}";
             if (asJson) await output.WriteLineAsync(Json(new JsonObject { ["module"] = module.Name, ["input"] = given, ["error"] = line }))
                 .ConfigureAwait(false);
             else await error.WriteLineAsync($"{module.Name} raised {line}{(failure is ModuleCallException ? "" : $"\n{failure.StackTrace}")}")

@@ -24,12 +24,12 @@ internal static class BrokerCommand
         OptionRange.Require("--brokers", brokers, EmbeddedBroker.BrokersMax);
         OptionRange.Require("--shards", shards, 4_096);
         OptionRange.Require("--partitions", partitions, 4_096);
-        if (port is < 0 or > 65_535) throw new BadArgumentsException($"--port {port}: must be 0 to 65535");
+        if (port is < 0 or > 65_535) throw new BadArgumentsException($"--port {port}: The value must be between 0 and 65535.");
         using var broker = EmbeddedBroker.Start(brokers, Topics(pipeline, group, shards, partitions));
         await output.WriteLineAsync($"bootstrap: {broker.BootstrapServers}").ConfigureAwait(false);
         using var known = port == 0 ? null : BootstrapProxy.Open(port, broker.BootstrapServers);
         if (known is not null) await output.WriteLineAsync(DescribeAddress(known.Address, port)).ConfigureAwait(false);
-        else if (port != 0) await output.WriteLineAsync($"port {port} is in use: name the addresses above by KAFKA_BOOTSTRAP_SERVERS").ConfigureAwait(false);
+        else if (port != 0) await output.WriteLineAsync($"Port {port} is in use. Set KAFKA_BOOTSTRAP_SERVERS to the addresses above.").ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         try
         {
@@ -51,8 +51,8 @@ internal static class BrokerCommand
     }
 
     internal static string DescribeAddress(string address, int port) => port == DefaultPort
-        ? $"also at {address}, where nodes and verbs look by themselves"
-        : $"also at {address}; nodes and verbs find it by KAFKA_BOOTSTRAP_SERVERS={address}";
+        ? $"Also listening on {address}, the default address for nodes and commands."
+        : $"Also listening on {address}. To use it, set KAFKA_BOOTSTRAP_SERVERS={address}";
 
     private static Dictionary<string, int> Topics(PipelineConfiguration pipeline, string group, int shards, int partitions)
     {

@@ -67,19 +67,19 @@ internal static class NodeCommand
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            await error.WriteLineAsync("the node was stopped by a signal before it had started").ConfigureAwait(false);
+            await error.WriteLineAsync("The node was stopped by a signal during startup.").ConfigureAwait(false);
             return CommandRoot.Failed;
         }
         catch (Exception failure)
         {
-            await error.WriteLineAsync($"the node could not start: {HelpText.AsTyped(failure.Message)}").ConfigureAwait(false);
+            await error.WriteLineAsync($"The node could not start: {HelpText.AsTyped(failure.Message)}").ConfigureAwait(false);
             return CommandRoot.Failed;
         }
 
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using (stop.Register(() => stopped.TrySetResult())) await Task.WhenAny(stopped.Task, node.Failure, node.Ending).ConfigureAwait(false);
         var unfinished = await node.StopAsync().ConfigureAwait(false);
-        foreach (var line in unfinished) await output.WriteLineAsync($"not finished: {line}").ConfigureAwait(false);
+        foreach (var line in unfinished) await output.WriteLineAsync($"Not finished at shutdown: {line}").ConfigureAwait(false);
         if (node.Ending is { IsCompleted: true, Result: var end })
         {
             await (end.IsFailure ? error : output).WriteLineAsync(end.Reason).ConfigureAwait(false);

@@ -66,8 +66,8 @@ internal static class SimulateCommand
 
         var isFlushed = producer.Flush(Limit);
         await output.WriteLineAsync(FormatProgress(acknowledged, begun.Elapsed)).ConfigureAwait(false);
-        if (refusal is not null) throw new BrokerUnavailableException($"the brokers refuse records of {refusal}");
-        if (!isFlushed) throw new BrokerUnavailableException($"{sent - acknowledged} records were not acknowledged within {Limit.TotalSeconds:0} s");
+        if (refusal is not null) throw new BrokerUnavailableException($"The brokers rejected records for {refusal}");
+        if (!isFlushed) throw new BrokerUnavailableException($"{sent - acknowledged} records were not acknowledged within {Limit.TotalSeconds:0} s.");
         return CommandRoot.Done;
     }
 
@@ -85,13 +85,13 @@ internal static class SimulateCommand
             }
 
             partitions[topic] = (await admin.EnsureTopicAsync(topic, Partitions, cancellation: cancellation).ConfigureAwait(false)).Partitions;
-            await output.WriteLineAsync($"made topic {topic} with {Partitions} partitions").ConfigureAwait(false);
+            await output.WriteLineAsync($"Created topic {topic} with {Partitions} partitions.").ConfigureAwait(false);
         }
 
         var forbidden = await admin.ForbiddenAsync(ScheduleTopics.All, isRead: false).ConfigureAwait(false);
         return forbidden.Count == 0
             ? partitions
-            : throw new BrokerUnavailableException($"the brokers at {kafka.BootstrapServers} forbid this user {forbidden[0]}");
+            : throw new BrokerUnavailableException($"The brokers at {kafka.BootstrapServers} do not authorize this user {forbidden[0]}. Check the ACLs.");
     }
 
     private static string FormatProgress(long records, TimeSpan time) =>

@@ -29,7 +29,7 @@ internal static class StoreCommands
         }
 
         await output.WriteLineAsync($"{found.Kind}: {found.Place}").ConfigureAwait(false);
-        var earlier = found.EarlierIds.Count > 0 ? $" (before: {string.Join(", ", found.EarlierIds)})" : "";
+        var earlier = found.EarlierIds.Count > 0 ? $" (previously {string.Join(", ", found.EarlierIds)})" : "";
         await output.WriteLineAsync(
             $"store id {found.StoreId}{earlier}, group {found.Group}, schema version {found.SchemaVersion}, {found.Shards.Count} shards").ConfigureAwait(false);
         await output.WriteLineAsync("shard           epoch  checkpoint  owner").ConfigureAwait(false);
@@ -44,7 +44,7 @@ internal static class StoreCommands
 
     public static async Task<int> BackUpAsync(string? config, IReadOnlyList<string> settings, CancellationToken stop)
     {
-        if (!Console.IsOutputRedirected) throw new BadArgumentsException("where to? analytics store backup > FILE");
+        if (!Console.IsOutputRedirected) throw new BadArgumentsException("Redirect the backup to a file: analytics store backup > FILE");
         await using var store = Connect(config, settings);
         await using var output = Console.OpenStandardOutput();
         await store.BackUpAsync(output, stop).ConfigureAwait(false);
@@ -54,7 +54,7 @@ internal static class StoreCommands
     /// <param name="renews">False for a store whose next program is an earlier one: it would not open what this one has renewed, and renews it itself.</param>
     public static async Task<int> RestoreAsync(string? config, IReadOnlyList<string> settings, bool renews, TextWriter output, CancellationToken stop)
     {
-        if (!Console.IsInputRedirected) throw new BadArgumentsException("from where? analytics store restore < FILE");
+        if (!Console.IsInputRedirected) throw new BadArgumentsException("Provide the backup on standard input: analytics store restore < FILE");
         await using (var store = Connect(config, settings))
         await using (var input = Console.OpenStandardInput())
             await store.RestoreAsync(input, stop).ConfigureAwait(false);
@@ -67,7 +67,7 @@ internal static class StoreCommands
         var renewal = await store.RenewAsync(force, stop).ConfigureAwait(false);
         await output.WriteLineAsync(json
             ? new JsonObject { ["before"] = renewal.Before, ["after"] = renewal.After, ["shards"] = renewal.Shards }.ToJsonString(Readable)
-            : $"the store id is {renewal.After}, it was {renewal.Before}; {renewal.Shards} shards have a new epoch").ConfigureAwait(false);
+            : $"The store id changed from {renewal.Before} to {renewal.After}. {renewal.Shards} shards have a new epoch.").ConfigureAwait(false);
         return CommandRoot.Done;
     }
 
@@ -75,7 +75,7 @@ internal static class StoreCommands
         string? config, IReadOnlyList<string> settings, RecordAddress record, string by, TextWriter output, CancellationToken stop)
     {
         if (record.Partition.Partition < 0 || record.Offset < 0)
-            throw new BadArgumentsException($"{record}: the partition and the offset must not be negative.");
+            throw new BadArgumentsException($"{record}: The partition and the offset must not be negative.");
         await using var store = Connect(config, settings);
         await store.SkipAsync(record, by, stop).ConfigureAwait(false);
         await output.WriteLineAsync($"The record at {record} will become a dead letter with the reason \"skipped\". Start the nodes.").ConfigureAwait(false);
@@ -86,7 +86,8 @@ internal static class StoreCommands
         string? config, IReadOnlyList<string> settings, int shards, TimeSpan limit, IReadOnlyList<string> passedOver, TextWriter output, TextWriter error,
         CancellationToken stop)
     {
-        if (shards is < 1 or > NodeOptions.ShardsMax) throw new BadArgumentsException($"{shards}: must be 1 to {NodeOptions.ShardsMax} shards");
+        if (shards is < 1 or > NodeOptions.ShardsMax)
+            throw new BadArgumentsException($"The number of shards must be between 1 and {NodeOptions.ShardsMax}, but is {shards}.");
         var options = Read(config, settings);
         var pipeline = InputFiles.Pipeline(options.Pipeline);
         // What the client library tells of single connections is told as a whole where it ends the verb.
@@ -94,9 +95,9 @@ internal static class StoreCommands
             .AddProvider(new PlainLog(error)));
         var resharder = new Resharder(options, () => new NodePlan(options, pipeline).Dependencies(options.Store.Connect(), logging), TimeProvider.System);
         var before = await resharder.RunAsync(shards, limit, passedOver, output.WriteLine, stop).ConfigureAwait(false);
-        var next = options.Shards == shards ? "Start the nodes"
-            : $"Set \"shards\" to {shards} in the configuration of every node (or ANALYTICS__Shards={shards}), and start them";
-        await output.WriteLineAsync($"the store has {shards} shards, it had {before}. {next}").ConfigureAwait(false);
+        var next = options.Shards == shards ? "Start the nodes."
+            : $"Set \"shards\" to {shards} in the configuration of every node (or ANALYTICS__Shards={shards}), then start the nodes.";
+        await output.WriteLineAsync($"The store was resharded from {before} to {shards} shards. {next}").ConfigureAwait(false);
         return CommandRoot.Done;
     }
 

@@ -64,8 +64,8 @@ internal sealed class SystemdService : IAsyncDisposable
 
             var reason = node.FailureReason;
             if (reason is null) notifier.Notify(new ServiceState("WATCHDOG=1"));
-            reason ??= await node.IsReadyAsync().ConfigureAwait(false) ? "all shards of this node run"
-                : isTold ? "some of its shards do not run; see: analytics cluster status" : "starting";
+            reason ??= await node.IsReadyAsync().ConfigureAwait(false) ? "All shards of this node are running."
+                : isTold ? "Some shards of this node are not running. Run \"analytics cluster status\"." : "Starting.";
             notifier.Notify(new ServiceState($"STATUS={reason.ReplaceLineEndings(" ")}"));
             await Task.WhenAny(Task.Delay(interval, stopping.Token), isTold ? Task.Delay(Timeout.Infinite, stopping.Token) : started.Task)
                 .ConfigureAwait(false);

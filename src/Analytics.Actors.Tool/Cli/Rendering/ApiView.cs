@@ -61,7 +61,7 @@ internal sealed class ApiView
         if (!isWatched) return;
         watch = new Option<double?>("--watch")
         {
-            Description = $"show it again every so many seconds, until Ctrl-C [default: {WatchSecondsDefault}]",
+            Description = $"Refresh at this interval until Ctrl-C. [default: {WatchSecondsDefault}]",
             Arity = ArgumentArity.ZeroOrOne,
             HelpName = "SECONDS",
             CustomParser = Seconds,
@@ -130,13 +130,13 @@ internal sealed class ApiView
     public async Task ConfirmAsync(ParseResult parse, bool isSaid, string question, CancellationToken cancellation)
     {
         if (isSaid) return;
-        if (!desk.IsInteractive) throw new BadArgumentsException($"{question} Say --yes.");
-        await parse.InvocationConfiguration.Output.WriteAsync($"{question} [y/N] ").ConfigureAwait(false);
+        if (!desk.IsInteractive) throw new BadArgumentsException($"{question} Add --yes to confirm.");
+        await parse.InvocationConfiguration.Output.WriteAsync($"{question} Continue? [y/N] ").ConfigureAwait(false);
         var answer = await Console.In.ReadLineAsync(cancellation).ConfigureAwait(false);
-        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("nothing was done");
+        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
     }
 
-    public static Option<bool> YesOption() => new("--yes") { Description = "do not ask whether this is meant" };
+    public static Option<bool> YesOption() => new("--yes") { Description = "Do not ask for confirmation." };
 
     /// <summary>Ctrl-C is how watching ends: nothing failed.</summary>
     public static async Task<int> UntilStoppedAsync(Func<Task> watching, CancellationToken cancellation)
@@ -168,7 +168,7 @@ internal sealed class ApiView
         var lines = text.Split('\n');
         return desk.Height is not { } height || lines.Length < height ? text
             : string.Join('\n',
-                lines.Take(Math.Max(1, height - 2)).Append($"... {lines.Length - Math.Max(1, height - 2)} lines more: without --watch, or in a higher window"));
+                lines.Take(Math.Max(1, height - 2)).Append($"... {lines.Length - Math.Max(1, height - 2)} more lines (omit --watch or enlarge the terminal)"));
     }
 
     private static double? Seconds(ArgumentResult argument)
@@ -177,7 +177,7 @@ internal sealed class ApiView
         var text = argument.Tokens[0].Value;
         if (double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds) && seconds is >= 0.1 and <= 86_400)
             return seconds;
-        argument.AddError($"--watch {text}: must be a number of seconds, 0.1 to 86400");
+        argument.AddError($"--watch {text}: The value must be between 0.1 and 86400 seconds.");
         return null;
     }
 }

@@ -37,7 +37,7 @@ internal static class Tables
             shown = [.. shown.Where(column => column == 0 || cells.Skip(2).Any(row => row[column] != cells[1][column]))];
             var common = Enumerable.Range(0, columns.Count).Except(shown).Where(column => cells[1][column] is not ("" or "-"))
                 .Select(column => $"{heading[column]} {cells[1][column]}").ToList();
-            if (common.Count > 0) below.Add($"all: {string.Join(", ", common)}");
+            if (common.Count > 0) below.Add($"All rows: {string.Join(", ", common)}");
         }
 
         Shorten(ShortenedFirst);
@@ -49,7 +49,7 @@ internal static class Tables
         }
 
         Shorten(ShortenedLeast);
-        if (leftOut.Count > 0) below.Add($"left out: {string.Join(", ", leftOut.Select(column => heading[column]))} (a wider terminal, or --json, has them)");
+        if (leftOut.Count > 0) below.Add($"Hidden columns: {string.Join(", ", leftOut.Select(column => heading[column]))} (widen the terminal or use --json)");
         var gap = Needed(Gap) > screen && Needed(1) <= screen ? 1 : Gap;
         // A long text at the end is folded beside the rest, where that leaves it some words a line.
         var room = (int)Math.Min(int.MaxValue, screen - Needed(gap) + widths[shown[^1]]);

@@ -14,14 +14,14 @@ internal static class BootstrapOption
     {
         var option = new Option<string?>(Name)
         {
-            Description = $"your Kafka brokers, joined by commas [default: {variable}, else {otherwise}]",
+            Description = $"Kafka bootstrap servers, separated by commas. [default: {variable}, else {otherwise}]",
             HelpName = "HOST:PORT",
             DefaultValueFactory = _ => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } named ? named : null,
         };
         option.Validators.Add(given =>
         {
             if (given.GetValueOrDefault<string?>() is { } servers && BrokerCheck.Addresses(servers) is null)
-                given.AddError($"{(given.Implicit ? variable : Name)} {servers}: must be HOST:PORT, several joined by commas");
+                given.AddError($"{(given.Implicit ? variable : Name)} {servers}: The value must be one or more HOST:PORT addresses, separated by commas.");
         });
         return option;
     }

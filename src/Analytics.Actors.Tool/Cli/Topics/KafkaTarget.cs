@@ -3,7 +3,6 @@ using System.CommandLine.Completions;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
@@ -22,8 +21,8 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
     /// <param name="all">The topics that there are.</param>
     /// <param name="remedy">What would make it.</param>
     public BadArgumentsException NoTopic(string topic, IEnumerable<string> all, string remedy = "") =>
-        new($"topic {topic} does not exist at {Kafka.BootstrapServers}, or this user may not see it{remedy}"
-            + NearestName.Suggest(topic, Pipeline.Topics.ContainsKey(topic) ? all : all.Concat(Pipeline.Topics.Keys)));
+        new($"Topic {topic} does not exist at {Kafka.BootstrapServers}, or this user is not authorized to see it.{remedy}"
+            + UsageErrors.DidYouMean(topic, Pipeline.Topics.ContainsKey(topic) ? all : all.Concat(Pipeline.Topics.Keys)));
 
     /// <summary>
     /// The options of a command that connects to Kafka. Settings that the options omit come from a running node, or from the node configuration file
@@ -36,16 +35,16 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
         private static readonly TimeSpan NodeLimit = TimeSpan.FromSeconds(10), CompletionLimit = TimeSpan.FromMilliseconds(300), BrokerLimit =
             TimeSpan.FromSeconds(5);
 
-        private readonly Option<string?> bootstrap = BootstrapOption.Create(Variable, "the node's");
+        private readonly Option<string?> bootstrap = BootstrapOption.Create(Variable, "the node's brokers");
         private readonly Option<string?> config = new("--config")
         {
             Description =
-                "a node's configuration: brokers, TLS, SASL [default: DATA_ANALYSIS_CONFIG, else cluster-config/development.json]",
+                "Node configuration file with the broker, TLS and SASL settings. [default: DATA_ANALYSIS_CONFIG, else cluster-config/development.json]",
             HelpName = "FILE",
         };
         private readonly Option<string?> pipeline = new("--pipeline")
         {
-            Description = "the pipeline [default: the node's]",
+            Description = "Pipeline file. [default: the node's pipeline]",
             HelpName = "FILE",
         };
         private readonly Option<string> address = NodeClient.Address();
@@ -71,7 +70,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             var http = NodeClient.Connect(parse, NodeLimit);
             var cluster = await AskAsync(http, "cluster?scope=node", cancellation).ConfigureAwait(false);
             if (cluster is null && parse.GetResult(address) is { Implicit: false })
-                throw new BadArgumentsException($"--address {parse.GetValue(address)}: no node answers there, or it does not know you (--token)");
+                throw new BadArgumentsException($"No node responds at {parse.GetValue(address)}, or authentication failed. Check --address and --token.");
             var servers = isChosen ? options.Kafka.BootstrapServers : cluster?["kafka"]?.ToString() ?? options.Kafka.BootstrapServers;
             // Another cluster's node, which happens to run here, has nothing to say of this one.
             var isOurs = cluster?["kafka"]?.ToString() is { } its && its.Split(',').Intersect(servers.Split(',')).Any();
@@ -128,7 +127,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
                 if (kafka.Common.GetValueOrDefault("security.protocol") is null or "plaintext" or "PLAINTEXT")
                 {
                     await BrokerCheck.RequireOpenAsync(kafka.BootstrapServers, cancellation,
-                        "say by --config FILE which configuration has it (kafka.common: security.protocol and what belongs to it)").ConfigureAwait(false);
+                        "use --config FILE with a node configuration that sets security.protocol and related options in kafka.common.").ConfigureAwait(false);
                     return;
                 }
 
@@ -138,8 +137,8 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             }
             catch (BrokerUnavailableException away)
             {
-                var what = lastWords.Length > 0 ? $"no broker answers at {kafka.BootstrapServers}{lastWords}" : away.Message;
-                throw new BrokerUnavailableException($"{what}{(from is null ? "" : $" (the address is from {from}; --bootstrap names another)")}", away);
+                var what = lastWords.Length > 0 ? $"No broker responds at {kafka.BootstrapServers}{lastWords}" : away.Message;
+                throw new BrokerUnavailableException(from is null ? what : $"{what}\nThe address comes from {from}. Use --bootstrap to override it.", away);
             }
         }
     }

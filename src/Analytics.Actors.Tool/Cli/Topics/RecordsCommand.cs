@@ -22,18 +22,20 @@ internal sealed class RecordsCommand
 {
     private const int DefaultLast = 10, LastMax = TopicTail<RecordLine>.ScannedMax;
 
-    private readonly Argument<string> topic = new("TOPIC") { Description = "any topic of your Kafka, also one that the pipeline does not name" };
-    private readonly Option<int?> last = new("--last") { Description = $"so many, the newest [default: {DefaultLast}, with --since all]", HelpName = "N" };
-    private readonly Option<string?> station = new("--station") { Description = "only those that speak of this station", HelpName = "ID" };
+    private readonly Argument<string> topic = new("TOPIC") { Description = "Kafka topic. It does not have to be declared in the pipeline." };
+    private readonly Option<int?> last =
+        new("--last") { Description = $"Number of latest records to print. [default: {DefaultLast}, or all with --since]", HelpName = "N" };
+    private readonly Option<string?> station = new("--station") { Description = "Print only the records of this station.", HelpName = "ID" };
     private readonly Option<string?> since = new("--since")
     {
-        Description = "only those of this time or later: 2025-11-04T10:00:00+08:00 (without a zone: the pipeline's), or a span before now: 2h",
+        Description = "Print only records at or after this time: a timestamp such as 2025-11-04T10:00:00+08:00 "
+            + "(in the pipeline's time zone if it has no offset), or a duration before now such as 2h.",
         HelpName = "TIME",
     };
 
     public Command Command()
     {
-        var command = new Command("records", "a topic's newest records as JSON lines, the oldest first") { topic, last, station, since };
+        var command = new Command("records", "Print the latest records of a topic as JSON Lines, oldest first.") { topic, last, station, since };
         var platform = new KafkaTarget.Options(command);
         topic.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Topics.Keys));
         command.SetAction(async (parse, cancellation) =>
@@ -50,9 +52,10 @@ internal sealed class RecordsCommand
               analytics records SCHEDULE-CAR-ORDER --since 2h | analytics trace --records -
               analytics records SCHEDULE-CAR-ORDER | analytics send --bootstrap test:9092 -
 
-            Each line is one record, whole: {"topic", "partition", "offset", "timestamp", "key"?, "headers"?, "value"}. Bytes that are no JSON stand as
-            base64 in "raw", and in "rawKey" where the key is no text. It reads with the node's own Kafka settings, joins no group, commits
-            nothing, and ends by itself.
+            Each line is one complete record with the fields "topic", "partition", "offset", "timestamp" and "value", plus "key" and "headers" if present.
+            A value that is not JSON is printed as base64 in "raw". A key that is not text is printed as base64 in "rawKey".
+
+            The command uses the node's Kafka settings. It joins no consumer group, commits no offsets, and exits at the end of the topic.
             """);
         return command;
     }
@@ -68,8 +71,8 @@ internal sealed class RecordsCommand
         if (newest.Count == 0)
         {
             var span = sinceMs is null ? "" : $" since {RecordTimestamp.Format(sinceMs.Value)}";
-            await error.WriteLineAsync(tail.IsEmpty ? $"topic {topic} has no record{span}"
-                : $"none of the {(tail.IsTruncated ? "newest " : "")}records of {topic}{span} is among those that were asked for").ConfigureAwait(false);
+            await error.WriteLineAsync(tail.IsEmpty ? $"Topic {topic} has no records{span}."
+                : $"None of the {(tail.IsTruncated ? "latest " : "")}records of {topic}{span} match the filter.").ConfigureAwait(false);
         }
 
         // In a partition the order is that of its log, whatever times its records name.
@@ -99,7 +102,7 @@ internal sealed class RecordsCommand
     private static long TimeOf(string text, PipelineConfiguration pipeline) =>
         DurationText.TryParse(text, out var spanMs) ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - spanMs
         : PositionText.TryRead(text, pipeline.TimeZone, out var place) && place.Kind == StartKind.Timestamp ? place.TimestampMs
-        : throw new BadArgumentsException($"--since {text}: must be a time such as 2025-11-04T10:00:00+08:00, or a span before now such as 2h");
+        : throw new BadArgumentsException($"--since {text}: The value must be a timestamp such as 2025-11-04T10:00:00+08:00 or a duration such as 2h.");
 
     /// <summary>A record formatted as one JSON line, with its position in the topic.</summary>
     internal sealed record RecordLine(TailPosition Place, string Line) : ITailItem

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
@@ -18,15 +17,15 @@ internal sealed class ResultsCommand
 {
     private const int NamedMax = 5, ValueMax = 60;
 
-    private readonly Argument<string> module = new("MODULE") { Description = "the module, as the pipeline names it" };
-    private readonly Option<int> lines = new("--lines") { Description = "so many results, the newest", HelpName = "N", DefaultValueFactory = _ => 10 };
-    private readonly Option<string?> station = new("--station") { Description = "only this station's", HelpName = "ID" };
-    private readonly Option<bool> follow = new("--follow") { Description = "then each as it comes, until Ctrl-C" };
+    private readonly Argument<string> module = new("MODULE") { Description = "Module name in the pipeline." };
+    private readonly Option<int> lines = new("--lines") { Description = "Number of latest results to print.", HelpName = "N", DefaultValueFactory = _ => 10 };
+    private readonly Option<string?> station = new("--station") { Description = "Print only the results of this station.", HelpName = "ID" };
+    private readonly Option<bool> follow = new("--follow") { Description = "Keep printing new results until Ctrl-C." };
     private readonly Option<bool> json = NodeClient.Json();
 
     public Command Command()
     {
-        var command = new Command("results", "what a module has uploaded to Kafka, the newest first, and for which stations it fails")
+        var command = new Command("results", "Print the results that a module has uploaded to Kafka, newest first, and the stations for which it fails.")
         {
             module, lines, station, follow, json,
         };
@@ -40,8 +39,8 @@ internal sealed class ResultsCommand
             var known = found.Pipeline.Modules;
             if (!known.TryGetValue(name, out var configured))
                 throw new BadArgumentsException(
-                    $"{name}: the pipeline has no such module (it "
-                        + $"has {(known.Count == 0 ? "none" : string.Join(", ", known.Keys))}){NearestName.Suggest(name, known.Keys)}");
+                    $"Module \"{name}\" is not in the pipeline. Declared modules: "
+                        + $"{(known.Count == 0 ? "none" : string.Join(", ", known.Keys))}.{UsageErrors.DidYouMean(name, known.Keys)}");
             return await ShowAsync(parse, found, configured, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -50,10 +49,11 @@ internal sealed class ResultsCommand
               analytics results load_prediction --station 4403001 --follow
               analytics results load_prediction --json | jq 'select(.outcome == "failed")'
 
-            A batch of stations is shown with its id, the number of its results, and the stations that failed or are missing. With --follow
-            the order is that of time. Stations for which the last call failed come first, with the reason, if a node answers. --json writes
-            a line for each station: {"time", "batch_id", "revision", "station", "outcome", "result", "reason"?}, where outcome is result,
-            failed or missing. Reading leaves no consumer group behind.
+            Each batch is shown with its id, its number of results, and its failed or missing stations. With --follow, results are in chronological order.
+            If a node is reachable, the stations whose last call failed are listed first, with the reason. The command leaves no consumer group behind.
+
+            --json prints one line per station with the fields "time", "batch_id", "revision", "station", "outcome", "result" and, if known, "reason".
+            The outcome is result, failed or missing.
             """);
         return command;
     }
@@ -130,17 +130,18 @@ internal sealed class ResultsCommand
     private static string ExplainEmpty(KafkaTarget platform, ModuleConfiguration module, string? station, bool isWithoutTopic, bool isCutShort)
     {
         var why = isWithoutTopic
-            ? $"no result of {module.Name}: there is no topic {module.OutputTopic} at {platform.Kafka.BootstrapServers} yet; a node makes it when it starts"
-            : $"no result of {module.Name}{(station is null ? "" : $" for station {station}")} "
-                + $"{(isCutShort ? "among the newest records of" : "yet in")} {module.OutputTopic}";
-        var because = !module.Enabled ? "; the module is disabled in the pipeline"
-            : ModuleCatalog.WithoutCode(platform.Pipeline).Contains(module.Name) ? "; the pipeline names no code for it" : "";
+            ? $"No results for {module.Name}: topic {module.OutputTopic} does not exist at {platform.Kafka.BootstrapServers} yet. A node creates it at startup."
+            : $"No results for {module.Name}{(station is null ? "" : $" and station {station}")} "
+                + (isCutShort ? $"in the latest records of {module.OutputTopic}." : $"in {module.OutputTopic} yet.");
+        var because = !module.Enabled ? " The module is disabled in the pipeline."
+            : ModuleCatalog.WithoutCode(platform.Pipeline).Contains(module.Name) ? " The pipeline specifies no code for the module." : "";
         return $"""
             {why}{because}
-            see: analytics cluster status       whether nodes run, and are well
-                 analytics station ID why       whether its records come, and what modules say
-                 analytics dead-letters list    records that could not be used
-                 analytics trace --help         what becomes of a record, step by step
+            To find the cause:
+              analytics cluster status       Check that the nodes are healthy.
+              analytics station ID why       Check a station's records and module outcomes.
+              analytics dead-letters list    List records that could not be processed.
+              analytics trace --help         Trace a record step by step.
             """;
     }
 

@@ -19,24 +19,30 @@ internal sealed class SendCommand
 {
     private readonly Argument<string[]> places = new("TOPIC FILE")
     {
-        Description = "the topic, which recorded records name themselves, and a file, or -",
+        Description = "Target topic and input file. Use - for standard input. Omit the topic if the records specify their own.",
         Arity = new ArgumentArity(1, 2),
     };
     private readonly Option<string> form =
-        new("--as") { Description = "read it as values, records or lines [default: by its form]", HelpName = "FORM" };
+        new("--as")
+        {
+            Description = "Input format: values (JSON values), records (saved records with metadata) or lines (one value per line, JSON or not). "
+                + "[default: detected from the first value]",
+            HelpName = "FORMAT",
+        };
     private readonly Option<string?> key = new("--record-key")
     {
-        Description = "for records without a key [default: where the topic is keyed the station]",
+        Description = "Key for records that have none. [default: the station id, if the topic is keyed]",
         HelpName = "TEXT",
     };
-    private readonly Option<int?> create = new("--create") { Description = "make the topic if it is missing", HelpName = "PARTITIONS" };
-    private readonly Option<bool> now = new("--now") { Description = "with the time of sending, whatever records say" };
+    private readonly Option<int?> create =
+        new("--create") { Description = "Create the topic with this many partitions if it does not exist.", HelpName = "PARTITIONS" };
+    private readonly Option<bool> now = new("--now") { Description = "Use the current time as the timestamp of every record." };
 
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
 
     public Command Command()
     {
-        var command = new Command("send", "records from a file or a pipe into Kafka") { places, form, encoding, key, create, now };
+        var command = new Command("send", "Send records from a file or a pipe to Kafka.") { places, form, encoding, key, create, now };
         var platform = new KafkaTarget.Options(command);
         form.AcceptOnlyFromAmong("values", "records", "lines");
         // What follows the topic is a file, which the shell knows itself.
@@ -48,8 +54,9 @@ internal sealed class SendCommand
             var (topic, file) = parse.GetValue(places) is [var first, var second] ? (first, second) : (null, parse.GetValue(places)![0]);
             if (file != "-" && !File.Exists(file))
                 throw new BadArgumentsException(
-                    $"{file}: there is no such file{(topic is null ? "; after a TOPIC comes a FILE, or - for standard input" : "")}");
-            if (parse.GetValue(create) is < 1 or > 10_000) throw new BadArgumentsException($"--create {parse.GetValue(create)}: must be 1 to 10000 partitions");
+                    $"File {file} was not found.{(topic is null ? " After a topic, specify a file, or - for standard input." : "")}");
+            if (parse.GetValue(create) is < 1 or > 10_000)
+                throw new BadArgumentsException($"--create {parse.GetValue(create)}: The number of partitions must be between 1 and 10000.");
             var order = new SendRequest(topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
                 parse.GetValue(encoding));
             // A mistake on the last line is better known before the first one is sent.
@@ -64,8 +71,9 @@ internal sealed class SendCommand
               jq -c '.[]' orders.json | analytics send SCHEDULE-CAR-ORDER -
               analytics send recorded.jsonl --now
 
-            Values are JSON, one a line or each over many lines, and are sent byte for byte. Recorded records (the lines of records, kcat -J
-            and others) go where they say, with their key, headers and time. The first value decides which of both the input holds.
+            The input contains either JSON values or saved records; the first value determines which. A value can span several lines
+            and is sent byte for byte. A saved record (a line from "analytics records", kcat -J or a similar tool) is sent to the topic
+            that it specifies, with its key, headers and timestamp.
             """);
         return command;
     }
@@ -91,11 +99,11 @@ internal sealed class SendCommand
             count++;
         }
 
-        return count > 0 ? topics : throw new BadArgumentsException($"{order.File}: holds no record");
+        return count > 0 ? topics : throw new BadArgumentsException($"{order.File} contains no records.");
     }
 
     private static BadArgumentsException NoTopic(SendRequest order, RecordedLine record) =>
-        new($"{order.Name}:{record.Line}: names no topic: say it before the file, analytics send TOPIC {order.File}");
+        new($"{order.Name}:{record.Line}: The record does not specify a topic. Put the topic before the file: analytics send TOPIC {order.File}");
 
     /// <summary>The parsed arguments of the <c>send</c> command.</summary>
     private sealed record SendRequest(string? Topic, string File, RecordedForm Form, string? Key, int? Create, bool IsNow, string? Encoding)
@@ -238,7 +246,8 @@ internal sealed class SendCommand
                 ? known
                 : partitions[topic] = await FindTopicAsync(topic, cancellation).ConfigureAwait(false);
             if (record.Partition >= count)
-                throw new BadArgumentsException($"{order.Name}:{record.Line}: partition {record.Partition}: topic {topic} has {count}, from 0 on");
+                throw new BadArgumentsException(
+                    $"{order.Name}:{record.Line}: Partition {record.Partition} does not exist. Topic {topic} has {count} partitions, numbered from 0.");
             await room.WaitAsync(cancellation).ConfigureAwait(false);
             Send(record, topic, count);
         }
@@ -260,7 +269,7 @@ internal sealed class SendCommand
             {
                 if (outcome.Result == SendResult.Sent) sent[record.To.Topic] = sent.GetValueOrDefault(record.To.Topic) + 1;
                 else if (outcome.Result == SendResult.Impossible && !isAlone) refusedTogether.Add(record);
-                else if (refusedCount++ < NamedMax) refused.Add($"{order.Name}:{record.Line}: not sent to {record.To.Topic}: {Explain(outcome, record)}");
+                else if (refusedCount++ < NamedMax) refused.Add($"{order.Name}:{record.Line}: Not sent to {record.To.Topic}: {Explain(outcome, record)}");
             }
 
             room.Release();
@@ -292,14 +301,14 @@ internal sealed class SendCommand
         private string Explain(SendOutcome outcome, ReadyRecord record) =>
             outcome.IsTooLarge ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"it has {record.Value?.Length ?? 0:#,0} bytes, more than the topic takes (its max.message.bytes), or than a record may have "
-                    + $"(maxRecordBytes, {platform.Kafka.MaxRecordBytes:#,0})")
+                $"The record has {record.Value?.Length ?? 0:#,0} bytes, which exceeds the topic's max.message.bytes or "
+                    + $"maxRecordBytes ({platform.Kafka.MaxRecordBytes:#,0}).")
             : outcome.IsTimestampRefused
-                ? $"the topic does not take its timestamp, {RecordTimestamp.Format(record.TimestampMs)} (message.timestamp.after.max.ms, "
-                    + $"message.timestamp.before.max.ms): "
-                    + "--now sends it with the time of now"
+                ? $"The topic rejects the timestamp {RecordTimestamp.Format(record.TimestampMs)} (message.timestamp.after.max.ms, "
+                    + "message.timestamp.before.max.ms). "
+                    + "Use --now to send the record with the current time."
             : outcome.Result == SendResult.Impossible ? outcome.Error!
-            : $"{outcome.Error}; it may have arrived all the same";
+            : $"Delivery was not confirmed, but the record may have been written. Cause: {outcome.Error}";
 
         private async Task<int> FindTopicAsync(string topic, CancellationToken cancellation)
         {
@@ -311,11 +320,11 @@ internal sealed class SendCommand
                 return count;
             }
 
-            if (order.Create is not { } wanted) throw platform.NoTopic(topic, all.Keys, " (--create 4 makes it with 4 partitions)");
+            if (order.Create is not { } wanted) throw platform.NoTopic(topic, all.Keys, " Use --create 4 to create it with 4 partitions.");
 
             using var admin = new TopicAdmin(platform.Kafka);
             await admin.EnsureTopicAsync(topic, wanted, cancellation: cancellation).ConfigureAwait(false);
-            await error.WriteLineAsync($"made topic {topic} with {wanted} partitions").ConfigureAwait(false);
+            await error.WriteLineAsync($"Created topic {topic} with {wanted} partitions.").ConfigureAwait(false);
             await AwaitReaderAsync(topic, cancellation).ConfigureAwait(false);
             return wanted;
         }
@@ -332,7 +341,8 @@ internal sealed class SendCommand
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
             }
 
-            await error.WriteLineAsync($"no node reads {topic} yet; whether it will read these records depends on the topic's \"start\"").ConfigureAwait(false);
+            await error.WriteLineAsync($"No node reads {topic} yet. The topic's \"start\" setting determines whether these records will be read.")
+                .ConfigureAwait(false);
         }
 
         private async Task<int> ReportAsync(bool isFlushed)
@@ -345,16 +355,16 @@ internal sealed class SendCommand
                 (failed, more) = ([.. refused], refusedCount - refused.Count);
             }
 
-            foreach (var line in said.DefaultIfEmpty("no record was sent")) await output.WriteLineAsync(line).ConfigureAwait(false);
+            foreach (var line in said.DefaultIfEmpty("No records were sent.")) await output.WriteLineAsync(line).ConfigureAwait(false);
             if (skippedCount > 0)
-                await error.WriteLineAsync($"{skippedCount} lines passed over that only a trace understands (\"advance\", \"answer\")").ConfigureAwait(false);
+                await error.WriteLineAsync($"Skipped {skippedCount} lines that apply only to trace (\"advance\", \"answer\").").ConfigureAwait(false);
             foreach (var line in failed) await error.WriteLineAsync(line).ConfigureAwait(false);
-            if (more > 0) await error.WriteLineAsync($"{more} more were not sent").ConfigureAwait(false);
+            if (more > 0) await error.WriteLineAsync($"{more} more records were not sent.").ConfigureAwait(false);
             if (!isFlushed)
             {
                 await error.WriteLineAsync(
-                    $"not acknowledged within {Limit.TotalSeconds:0} s: {producer.InFlightCount}. A broker of {platform.Kafka.BootstrapServers} has gone away, "
-                    + "or the address that it gives itself cannot be reached from here; they may have arrived all the same").ConfigureAwait(false);
+                    $"{producer.InFlightCount} records were not acknowledged within {Limit.TotalSeconds:0} s, but may have been written. "
+                    + $"A broker of {platform.Kafka.BootstrapServers} is down, or its advertised address is not reachable from here.").ConfigureAwait(false);
             }
 
             return failed.Count == 0 && isFlushed ? CommandRoot.Done : CommandRoot.Failed;

@@ -61,7 +61,7 @@ internal sealed class TopicTail<T>(
         if (!counts.TryGetValue(topic, out var count)) return null;
         var logs = await lookup.ReadAsync(Enumerable.Range(0, count).ToDictionary(partition => new TopicPartition(topic, partition), _ => (long?)null))
             .WaitAsync(cancellation).ConfigureAwait(false);
-        if (logs.Count < count) throw new BrokerUnavailableException($"the brokers of {count - logs.Count} of {count} partitions of {topic} do not answer");
+        if (logs.Count < count) throw new BrokerUnavailableException($"The brokers for {count - logs.Count} of {count} partitions of {topic} do not respond.");
         foreach (var (partition, facts) in logs)
         {
             var low = sinceMs is not { } ms ? facts.Log.Low
@@ -121,10 +121,11 @@ internal sealed class TopicTail<T>(
         }
         catch (TimeoutException)
         {
-            throw new BrokerUnavailableException($"{tail.Partition} could not be read within {Limit.TotalSeconds:0} s");
+            throw new BrokerUnavailableException($"Cannot read {tail.Partition} within {Limit.TotalSeconds:0} s.");
         }
 
-        if (rights.All.GetValueOrDefault(tail.Partition.ToString()) is { } refused) throw new TopicException($"{tail.Partition} may not be read: {refused}");
+        if (rights.All.GetValueOrDefault(tail.Partition.ToString()) is { } refused)
+            throw new TopicException($"This user is not authorized to read {tail.Partition}: {refused}");
         await consumer.Unassign(tail.Partition).ConfigureAwait(false);
         tail.From = from;
         tail.Found.AddRange(found);
