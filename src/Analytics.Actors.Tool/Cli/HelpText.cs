@@ -21,10 +21,10 @@ internal static class HelpText
     private static readonly Lazy<Regex> Commands = new(() =>
     {
         var names = CommandRoot.Root(CliContext.Default).Subcommands.Select(command => command.Name);
-        return new Regex($@"(?<![\w./-]){ProgramName.Default}(?= (?:--help|VERB|{string.Join('|', names)})\b)", RegexOptions.CultureInvariant);
+        return new Regex($@"(?<![\w./-]){ProgramName.Default}(?= (?:--help|COMMAND|{string.Join('|', names)})\b)", RegexOptions.CultureInvariant);
     });
 
-    /// <summary>A text for people, whose commands, "analytics VERB", can be typed as they stand here: ./analytics in a clone.</summary>
+    /// <summary>Replaces the program name in commands with the name that the user typed, such as ./analytics in a clone.</summary>
     public static string AsTyped(string text) => AsTyped(text, ProgramName.Typed);
 
     internal static string AsTyped(string text, string name) =>
@@ -33,7 +33,7 @@ internal static class HelpText
     /// <summary>The top-level help, which lists every visible command.</summary>
     public static string OfRoot(CommandTree root, int width)
     {
-        List<string> lines = ["analytics VERB [options]      analytics VERB --help tells more of one", ""];
+        List<string> lines = ["analytics COMMAND [options]      Run \"analytics COMMAND --help\" for details.", ""];
         foreach (var (title, commands, summary) in root.Overview)
             lines.AddRange(Entry($"{title,-8}  {string.Join(", ", commands.Select(command => command.Name))}", summary, 29, width));
         return string.Join('\n', lines);
@@ -81,7 +81,7 @@ internal static class HelpText
     {
         var arguments = command.Arguments.Where(argument => !argument.Hidden)
             .Select(argument => argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name);
-        return string.Join(' ', Names(command).Prepend("analytics").Concat(command.Subcommands.Count > 0 ? ["VERB"] : arguments).Append("[options]"));
+        return string.Join(' ', Names(command).Prepend("analytics").Concat(command.Subcommands.Count > 0 ? ["COMMAND"] : arguments).Append("[options]"));
     }
 
     private static string Name(Option option)

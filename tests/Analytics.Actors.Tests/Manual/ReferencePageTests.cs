@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Tool.Cli;
@@ -97,7 +98,7 @@ public partial class ReferencePageTests
     private static object? SampleOf(Type type) =>
         type == typeof(string) ? "text"
         : type == typeof(TopicPartition) ? new TopicPartition("text", 0)
-        : type == typeof(DataQuality) ? null!
+        : type == typeof(DataQuality) ? new DataQuality([], [], [], [])
         : type.IsPrimitive ? Convert.ChangeType(1, type, null)
         : type.IsValueType ? RuntimeHelpers.GetUninitializedObject(type)
         : null;
