@@ -98,7 +98,8 @@ public partial class ReferencePageTests
     private static object? SampleOf(Type type) =>
         type == typeof(string) ? "text"
         : type == typeof(TopicPartition) ? new TopicPartition("text", 0)
-        : type == typeof(DataQuality) ? new DataQuality([], [], [], [])
+        : type == typeof(DataQuality)
+            ? new DataQuality { AvailableTopics = [], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [] }
         : type.IsPrimitive ? Convert.ChangeType(1, type, null)
         : type.IsValueType ? RuntimeHelpers.GetUninitializedObject(type)
         : null;
