@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Builds the packages, and uses them and a clone as somebody does who has just found them: in a folder outside of the checkout.
+# Builds the packages, then uses them and a fresh clone as a new user would, in a directory outside the checkout.
 set -uo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
 case ${1-} in
   "") ;;
   -h | --help)
     cat <<END
-Builds the packages for this system, installs the tool, and lets it run modules in Python and C# that it has made, their tests too. Then
-the demo out of a clone of the last commit. All of it lies in a temporary folder, which is gone afterwards.
+Build the packages for this platform and install the tool. Generate a Python module and a C# module, and run both with their tests.
+Then run the demo from a clone of the last commit. All files are in a temporary directory, which is deleted afterwards.
 END
     exit
     ;;
-  *) echo "$0: no such option: $1 (see --help)" >&2; exit 2 ;;
+  *) echo "$0: Unknown option \"$1\". See --help." >&2; exit 2 ;;
 esac
 # shellcheck source=deploy/scripts/requirements.sh
 . "$root/deploy/scripts/requirements.sh"
@@ -22,7 +22,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 failed=0
 
-check() { # check WHAT COMMAND...: its output is shown only where it fails
+check() { # check WHAT COMMAND...: prints the command's output only if it fails
   local what=$1 said begun=$SECONDS
   shift
   if said=$("$@" 2>&1); then
@@ -38,19 +38,19 @@ runtime=linux-x64
 [ "$(uname -m)" = aarch64 ] && runtime=linux-arm64
 demo=(demo --duration 3s --stations 20)
 
-has() { # has TEXT COMMAND...: it succeeds, and says so
+has() { # has TEXT COMMAND...: the command must succeed and print TEXT
   local text=$1 said code=0
   shift
   said=$("$@" 2>&1) || code=$?
   printf '%s\n' "$said"
   [[ $said == *"$text"* ]] || {
-    echo "expected: $text"
+    echo "Expected output: $text"
     return 1
   }
   return "$code"
 }
 
-# The packages of before stay where they are: those of now may have the same version.
+# Use a separate package cache, because previously cached packages may have the same version as the new ones.
 prepare() {
   local cache
   cache=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: *//')
@@ -64,8 +64,8 @@ END
   export NUGET_PACKAGES=$work/cache
 }
 
-complete_by() { # complete_by PROGRAM: as bash does it for what was typed
-  # What stands in single quotes is for the shell there.
+complete_by() { # complete_by PROGRAM: requests a completion as bash does
+  # The inner shell expands the text in single quotes.
   # shellcheck disable=SC2016
   has status bash -c '
     source <("$1" completion bash)
@@ -87,28 +87,28 @@ cloned() {
   mkdir "$work/path" "$work/empty"
   ln -s "$work/clone/analytics" "$work/path/analytics"
   cd "$work/empty" && has passed "$work/path/analytics" "${demo[@]}" && has shuffle "$work/path/analytics" bench --list || return
-  # A file that is older than the program is there for calls from other folders, too.
+  # A data file must be copied next to the program even if the file is older than the program.
   touch -d yesterday "$work/clone/cluster-config/modules/data.txt"
-  has "$work/clone/analytics VERB" "$work/clone/analytics" --help && [ -n "$(find "$work/clone/src/Analytics.Actors.Tool/bin" -name data.txt)" ]
+  has "$work/clone/analytics COMMAND" "$work/clone/analytics" --help && [ -n "$(find "$work/clone/src/Analytics.Actors.Tool/bin" -name data.txt)" ]
 }
 
-check "packages" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --output "$work/packages"
+check "build the packages" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --output "$work/packages"
 prepare
 cd "$work/own" || exit 2
-check "the tool, installed" dotnet tool install Analytics.Actors.Tool --prerelease --source "$work/packages" --tool-path "$work/tools"
+check "install the tool" dotnet tool install Analytics.Actors.Tool --prerelease --source "$work/packages" --tool-path "$work/tools"
 PATH=$work/tools:$PATH
-check "a module in Python" has cluster-config/pipeline.json analytics modules new peak_power
-check "its test" python3 -B -m unittest discover cluster-config/modules
-check "a module in C#" has TopPower.csproj analytics modules new top_power --csharp
-check "its test, on the packages" dotnet test cluster-config/modules/TopPower.Tests --nologo -v quiet
-check "both in the demo" has "ok     top_power was called" has "ok     peak_power was called" analytics "${demo[@]}"
-check "completion" complete_by "$work/tools/analytics"
-check "the workshop tool, installed" install_workshop
-check "a benchmark, forwarded to it" has "records" analytics bench decode --runs 1
+check "generate a Python module" has cluster-config/pipeline.json analytics modules new peak_power
+check "test the Python module" python3 -B -m unittest discover cluster-config/modules
+check "generate a C# module" has TopPower.csproj analytics modules new top_power --csharp
+check "test the C# module against the packages" dotnet test cluster-config/modules/TopPower.Tests --nologo -v quiet
+check "run both modules in the demo" has "ok     top_power was called" has "ok     peak_power was called" analytics "${demo[@]}"
+check "shell completion" complete_by "$work/tools/analytics"
+check "install the workshop tool" install_workshop
+check "forward a benchmark to the workshop tool" has "records" analytics bench decode --runs 1
 if [ -e "$root/.git" ]; then
   unset NUGET_PACKAGES
-  check "the demo and the benchmarks of a clone, by a link" cloned
-  check "its completion" complete_by "$work/path/analytics"
+  check "run the demo and list the benchmarks of a clone through a symbolic link" cloned
+  check "shell completion in the clone" complete_by "$work/path/analytics"
 else
   echo "skipped  fresh clone: this folder is not a git checkout"
 fi

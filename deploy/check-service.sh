@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tries the service scripts for real: on systemd in namespaces of its own, over a copy-on-write view of this machine.
-# What stands in single quotes is for the shell there.
+# Tests the service scripts against a real systemd, in separate namespaces over a copy-on-write view of this machine.
+# The inner shell expands the text in single quotes.
 # shellcheck disable=SC2016
 set -euo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
@@ -8,13 +8,13 @@ case ${1-} in
   "") ;;
   -h | --help)
     cat <<END
-Installs, updates, breaks, saves and removes the service on a machine that is made for it and gone afterwards: systemd in namespaces of
-its own. This one is left as it is, but for Debian's packages that it takes and that are missing. It takes root, and what
-deploy/scripts/build.sh has built; else it is skipped.
+Test installation, upgrade, rollback, backup, restore and removal of the service in a disposable sandbox (systemd in separate namespaces).
+The only change to this machine is that missing Debian packages are installed. The check requires root and the output of
+deploy/scripts/build.sh. It is skipped without them.
 END
     exit
     ;;
-  *) echo "$0: no such option: $1 (see --help)" >&2; exit 2 ;;
+  *) echo "$0: Unknown option \"$1\". See --help." >&2; exit 2 ;;
 esac
 
 program=$root/.run/build
@@ -46,7 +46,7 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# Everything that is mounted lies in the machine's own view, and goes with it.
+# All mounts are in the sandbox's mount namespace and disappear with it.
 cat >"$work/boot" <<'END'
 set -e
 mount --make-rprivate /
@@ -69,7 +69,7 @@ exec env -i container=other PATH="$PATH" /lib/systemd/systemd --system --unit=mu
 END
 
 mkdir -p "$work/view" "$work/build/ssh/partial"
-# A server for SSH would begin to listen here. It is installed there, where no network is.
+# Only download the SSH server, because installing it would start it on this machine. The sandbox, which has no network, installs it.
 apt_install --download-only -o "Dir::Cache::archives=$work/build/ssh" openssh-server
 cp -r "$program/." "$work/build"
 cat >"$work/build/deploy/broken" <<'END'
@@ -81,7 +81,7 @@ case "$1 $2" in
   *) exec /srv/build/analytics "$@" ;;
 esac
 END
-# Its own clients of the embedded broker get an answer sooner.
+# A short fetch wait makes the embedded broker respond sooner.
 sed -i 's/"fetch.wait.max.ms": 500/"fetch.wait.max.ms": 5/' "$work/build/deploy/production.json"
 unshare --mount --pid --net --uts --ipc --cgroup --fork --kill-child bash "$work/boot" "$work/view" "$work/build" >"$work/log" 2>&1 &
 parent=$!
@@ -90,20 +90,20 @@ for _ in $(seq 100); do
   [ -n "$machine" ] && [ "$(cat "/proc/$machine/comm" 2>/dev/null)" = systemd ] && break
   sleep 0.1
 done
-on() { # on COMMAND...: there
+on() { # on COMMAND...: runs the command in the sandbox
   timeout 180 nsenter -t "$machine" -a -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb KAFKA_BOOTSTRAP_SERVERS="${brokers-}" "$@"
 }
 for _ in $(seq 100); do on systemctl is-system-running >/dev/null 2>&1 && break; sleep 0.1; done
 
 failed=0
-step() { # step WHAT EXIT-CODE TEXT COMMAND...: its output must hold the text
+step() { # step WHAT EXIT-CODE TEXT COMMAND...: the command must exit with EXIT-CODE and print TEXT
   local what=$1 code=$2 text=$3 said got=0
   shift 3
   said=$("$@" 2>&1) || got=$?
   if [ "$got" -eq "$code" ] && [[ $said == *"$text"* ]]; then
     echo "ok       $what"
   else
-    echo "FAILED   $what: exit code $got instead of $code, or without \"$text\""
+    echo "FAILED   $what: expected exit code $code and the text \"$text\"; the exit code was $got"
     printf '%s\n' "$said" | tail -n 30 | sed 's/^/         /'
     failed=1
   fi
@@ -111,43 +111,43 @@ step() { # step WHAT EXIT-CODE TEXT COMMAND...: its output must hold the text
 scripts=/opt/analytics/deploy/scripts
 restarts() { on systemctl show --property=NRestarts --value analytics-node; }
 
-step "without a Kafka it says what is missing" 1 "which Kafka?" on /srv/build/deploy/scripts/deploy.sh
+step "installation without brokers names the missing setting" 1 "No Kafka brokers are configured" on /srv/build/deploy/scripts/deploy.sh
 on bash -c 'mkfifo /srv/in && systemd-run --quiet --unit=broker bash -c "/srv/build/analytics broker --group analytics <>/srv/in >/srv/broker 2>&1"'
 for _ in $(seq 300); do brokers=$(on sed -n 's/^bootstrap: //p' /srv/broker 2>/dev/null || true); [ -n "$brokers" ] && break; sleep 0.1; done
 
-step "one command ends with a healthy service" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh
-step "it runs as its own user" 0 analytics on bash -c 'ps -o user= -p "$(systemctl show --property=MainPID --value analytics-node)"'
-step "a worker that runs out of memory does not end it" 0 continue on systemctl show --property=OOMPolicy --value analytics-node
-step "the program is on the PATH" 0 "16 of 16 run" on analytics cluster status
-step "its pipeline is taken up anew" 0 "" on "$scripts/manage-service.sh" reload
-step "a backup" 0 "backed up: /srv/saved" on "$scripts/manage-service.sh" backup /srv/saved
-step "and back" 0 "healthy" on "$scripts/manage-service.sh" restore /srv/saved
-step "the same once more is an update" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh
+step "one command installs a healthy service" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh
+step "the service runs as its own user" 0 analytics on bash -c 'ps -o user= -p "$(systemctl show --property=MainPID --value analytics-node)"'
+step "a worker that runs out of memory does not stop the service" 0 continue on systemctl show --property=OOMPolicy --value analytics-node
+step "the program is on the PATH" 0 "16 of 16 running" on analytics cluster status
+step "reload the pipeline" 0 "" on "$scripts/manage-service.sh" reload
+step "back up the store" 0 "Backup written to /srv/saved" on "$scripts/manage-service.sh" backup /srv/saved
+step "restore the store" 0 "healthy" on "$scripts/manage-service.sh" restore /srv/saved
+step "a second run upgrades the service" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh
 on bash -c 'cp -r /srv/build /srv/broken && install /srv/build/deploy/broken /srv/broken/analytics'
-step "a version that changes the store and does not run goes, and the one of before runs again" 1 "the version of before runs again" on /srv/build/deploy/scripts/deploy.sh --build /srv/broken --wait 5
-step "which is healthy" 0 "16 of 16 run" on analytics cluster status
+step "a version that migrates the store and fails is rolled back" 1 "The previous version is running again" on /srv/build/deploy/scripts/deploy.sh --build /srv/broken --wait 5
+step "the previous version is healthy" 0 "16 of 16 running" on analytics cluster status
 before=$(restarts)
 on systemctl kill --kill-whom=main --signal=STOP analytics-node
 for _ in $(seq 450); do [ "$(restarts)" != "$before" ] && break; sleep 0.1; done
-step "a node that is frozen is started anew by the watchdog" 0 "healthy" on "$scripts/manage-service.sh" start
-step "a server for SSH" 0 "" on apt-get install -y --no-download --no-install-recommends -o Dir::Cache::archives=/srv/build/ssh openssh-server
+step "the watchdog restarts a frozen node" 0 "healthy" on "$scripts/manage-service.sh" start
+step "install an SSH server" 0 "" on apt-get install -y --no-download --no-install-recommends -o Dir::Cache::archives=/srv/build/ssh openssh-server
 on bash -c 'mkdir -p /root/.ssh && ssh-keygen -q -t ed25519 -N "" -f /root/.ssh/id_ed25519 <<<y >/dev/null &&
   cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys && printf "StrictHostKeyChecking no\nLogLevel ERROR\n" >/root/.ssh/config && chmod -R go= /root/.ssh && systemctl start ssh'
-step "the same over SSH" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh --remote-host 127.0.0.1
-step "open to others: with tokens" 0 "secrets/ops" on /srv/build/deploy/scripts/deploy.sh --enable-remote
-step "so that nobody without one may ask" 0 401 on curl --silent --output /dev/null --write-out '%{http_code}' http://127.0.0.1:8000/api/v1/status
-step "an order that is not known is refused" 2 "not known" on "$scripts/manage-service.sh" dance
-step "and all is taken away but data" 0 "gone; left:" on "$scripts/manage-service.sh" uninstall
+step "deploy over SSH" 0 "healthy: " on /srv/build/deploy/scripts/deploy.sh --remote-host 127.0.0.1
+step "remote access creates tokens" 0 "secrets/ops" on /srv/build/deploy/scripts/deploy.sh --enable-remote
+step "a request without a token is rejected" 0 401 on curl --silent --output /dev/null --write-out '%{http_code}' http://127.0.0.1:8000/api/v1/status
+step "an unknown command is rejected" 2 "Invalid argument" on "$scripts/manage-service.sh" dance
+step "uninstalling keeps the data" 0 "Uninstalled. Kept:" on "$scripts/manage-service.sh" uninstall
 
 on bash -c 'rm -rf /etc/analytics && install -d -o postgres /srv/pg && cd /srv/pg && PATH=$(find /usr/lib/postgresql -name bin | tail -n 1):$PATH &&
   { runuser -u postgres -- initdb --auth=trust --encoding=UTF8 data && runuser -u postgres -- pg_ctl -D data -o "-k /srv/pg -h 127.0.0.1" -l log -w start &&
     runuser -u postgres -- createdb -h 127.0.0.1 analytics; } >/dev/null'
 database="Host=127.0.0.1;Port=5432;Username=postgres;Database=analytics"
-step "with PostgreSQL too one command is enough" 0 "healthy: " on env DATABASE_URL="$database" /srv/build/deploy/scripts/deploy.sh
-step "whose backup" 0 "backed up: /srv/saved.dump" on "$scripts/manage-service.sh" backup /srv/saved.dump
+step "one command installs a service with PostgreSQL" 0 "healthy: " on env DATABASE_URL="$database" /srv/build/deploy/scripts/deploy.sh
+step "back up the PostgreSQL store" 0 "Backup written to /srv/saved.dump" on "$scripts/manage-service.sh" backup /srv/saved.dump
 on "$scripts/manage-service.sh" stop
 on bash -c 'dropdb -h 127.0.0.1 -U postgres analytics && createdb -h 127.0.0.1 -U postgres analytics'
 on systemd-run --quiet --unit=exporter psql -h 127.0.0.1 -U postgres -c 'SELECT pg_sleep(600)' analytics
-step "fills an empty database, whoever else looks at it" 0 "healthy" on "$scripts/manage-service.sh" restore /srv/saved.dump
-step "in which all is as it was" 0 "16 of 16 run" on analytics cluster status
+step "restore into an empty database while another client is connected" 0 "healthy" on "$scripts/manage-service.sh" restore /srv/saved.dump
+step "all shards run after the restore" 0 "16 of 16 running" on analytics cluster status
 exit "$failed"

@@ -1,22 +1,22 @@
 #!/usr/bin/env bash
-# Checks the files below deploy/ without an engine for containers or a cluster: scripts, YAML, JSON, nginx, alerts, manifests.
+# Checks the files in deploy/ (scripts, YAML, JSON, nginx, alerts, manifests) without a container engine or a cluster.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
 usage() {
   cat <<'END'
-deploy/check.sh: checks the files of deploy/, and every script of the repository
+Check the files in deploy/ and every shell script in the repository.
 
-It takes Debian's packages shellcheck, yamllint, prometheus, nginx, jq and openssl, and installs those that are missing; where systemd
-runs, Debian then starts the services of nginx and Prometheus. Kubernetes' manifests are checked where kubectl is, compose files
-where docker compose is. Exit codes: 0 all is well, 1 something is wrong, 2 bad arguments, or a package that could not be installed.
+The script installs any missing Debian packages among shellcheck, yamllint, prometheus, nginx, jq and openssl. If systemd is running,
+Debian then starts the nginx and Prometheus services. Kubernetes manifests are checked if kubectl is installed, and Compose files if
+docker compose is installed. Exit codes: 0 success, 1 a check failed, 2 invalid arguments or a package could not be installed.
 END
 }
 
 case "$#:${1-}" in
   0:) ;;
   1:--help | 1:-h) usage; exit 0 ;;
-  *) echo "$0: no such option: $* (see --help)" >&2; exit 2 ;;
+  *) echo "$0: Unknown option \"$*\". See --help." >&2; exit 2 ;;
 esac
 
 cd "$root" || exit 2
@@ -33,7 +33,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 failed=0
 
-check() { # check WHAT COMMAND...: its output is shown only where it fails
+check() { # check WHAT COMMAND...: prints the command's output only if it fails
   local what=$1 said
   shift
   if said=$("$@" 2>&1); then
@@ -46,7 +46,7 @@ check() { # check WHAT COMMAND...: its output is shown only where it fails
 }
 skip() { echo "skipped  $1: $2"; }
 
-files() { # files FOLDER PATTERN...: without what a build makes
+files() { # files FOLDER PATTERN...: lists matching files, excluding build output
   local folder=$1 names=(-name "$2")
   shift 2
   for pattern; do names+=(-o -name "$pattern"); done
@@ -67,7 +67,7 @@ shell_scripts() {
   shellcheck -x -e SC2317,SC2329 "${run[@]}" && shellcheck -x -s bash "${sourced[@]}"
 }
 
-kustomized() { # kustomized OVERLAY: with secrets made up for the occasion
+kustomized() { # kustomized OVERLAY: builds the overlay with throwaway secrets
   local folder=$work/kubernetes
   mkdir -p "$folder"
   cp -r deploy/kubernetes/. "$folder"
@@ -76,11 +76,11 @@ kustomized() { # kustomized OVERLAY: with secrets made up for the occasion
   kubectl kustomize "$folder/$1"
 }
 
-site() { # nginx's own check, with a certificate and names that this machine has
+site() { # runs nginx -t with a temporary certificate and local addresses
   mkdir -p "$work/tls"
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=localhost \
     -keyout "$work/tls/analytics.key" -out "$work/tls/analytics.pem" 2>/dev/null || return
-  # As for machines of one's own: Debian's nginx is older than "resolve".
+  # Use the variant with static addresses, because Debian's nginx does not support "resolve".
   sed "s#/etc/nginx/tls#$work/tls#; s/server node:\([0-9]*\) resolve/server 127.0.0.1:\1/; /^ *resolver /d" deploy/nginx/analytics.conf >"$work/site.conf"
   {
     echo "pid $work/nginx.pid; error_log stderr; events {} http { access_log off;"
@@ -90,14 +90,14 @@ site() { # nginx's own check, with a certificate and names that this machine has
   nginx -t -e stderr -c "$work/nginx.conf"
 }
 
-prometheus_files() { # with a token beside them
+prometheus_files() { # promtool requires the token file to exist
   mkdir -p "$work/secrets"
   cp deploy/monitoring/prometheus.yml deploy/monitoring/alerts.yaml "$work"
   echo no-secret >"$work/secrets/prometheus"
   promtool check config "$work/prometheus.yml"
 }
 
-scaling() { # the lag by which nodes are added: of each partition once, keyed ones too, and of none that is stopped
+scaling() { # the autoscaling query must count each partition once, include keyed topics and exclude stopped partitions
   {
     cat <<'END'
 tests:
@@ -122,7 +122,7 @@ check "scripts (shellcheck)" shell_scripts
 check "YAML (yamllint)" yamllint --strict -c deploy/yamllint.yaml "${yaml[@]}"
 check "JSON (jq)" jq -e . "${json[@]}"
 check "scrape configuration (promtool)" prometheus_files
-check "alerts, by their examples (promtool)" promtool test rules deploy/monitoring/alerts.test.yaml
+check "alert rule tests (promtool)" promtool test rules deploy/monitoring/alerts.test.yaml
 check "lag for autoscaling (promtool)" scaling
 check "nginx" site
 if command -v kubectl >/dev/null 2>&1; then

@@ -1,4 +1,4 @@
-# Ends with 0 when an upload has come out of Kafka, with 1 when none has within five minutes:
+# End-to-end test. Exits with 0 when it reads an upload from Kafka, or with 1 if none arrives within five minutes:
 # docker compose -f deploy/containers/compose.yaml -f deploy/containers/compose.test.yaml run --rm uploads
 name: analytics-test
 

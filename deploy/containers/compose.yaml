@@ -1,4 +1,4 @@
-# The whole system on one machine: docker compose -f deploy/containers/compose.yaml up -d
+# The complete system on one machine (see docs/containers.md): docker compose -f deploy/containers/compose.yaml up -d
 name: analytics
 
 x-analytics: &analytics
@@ -11,7 +11,7 @@ x-analytics: &analytics
   security_opt: ["no-new-privileges:true"]
 
 services:
-  # Makes passwords, tokens and a certificate at the first start, and ends.
+  # Generates passwords, tokens and a certificate at the first start, then exits.
   secrets:
     image: analytics-actors
     pull_policy: build
@@ -38,7 +38,7 @@ services:
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
       KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
       KAFKA_LOG_DIRS: /var/lib/kafka/data
-      # A topic begins with the first record that is sent to it.
+      # The broker creates a topic when the first record is sent to it.
       KAFKA_AUTO_CREATE_TOPICS_ENABLE: "true"
       KAFKA_NUM_PARTITIONS: 4
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
@@ -76,7 +76,7 @@ services:
       postgres: { condition: service_healthy }
     environment:
       KAFKA_BOOTSTRAP_SERVERS: kafka:9092
-      # The address of the database stands in production.json.
+      # The database address is in production.json.
       PGPASSFILE: /secrets/pgpass
       ANALYTICS__Http__Host: 0.0.0.0
       ANALYTICS__Http__Tokens: >-
@@ -85,12 +85,12 @@ services:
       ANALYTICS__Metrics__Host: 0.0.0.0
       ANALYTICS__Cluster__TokenFile: /secrets/cluster
       ANALYTICS__Grpc__Host: 0.0.0.0
-    # Above stopDeadlineSeconds: a node hands its shards over before it ends.
+    # Longer than stopDeadlineSeconds, so that a node can hand over its shards before it exits.
     stop_grace_period: 60s
-    # Modules of your own lie where ./analytics has them too.
+    # Mounts your modules from the directory that ./analytics also uses.
     volumes: ["secrets:/secrets:ro", "../../cluster-config/modules:/etc/analytics/modules:ro"]
 
-  # Simulated stations. Leave them out where yours send to Kafka: --scale stations=0
+  # Simulated stations. If your own stations send to Kafka, disable them with --scale stations=0.
   stations:
     <<: *analytics
     depends_on:
@@ -118,7 +118,7 @@ services:
       - secrets:/etc/prometheus/secrets:ro
       - prometheus:/prometheus
 
-  # How full the disk of the volumes is.
+  # Exports the disk usage of the volumes.
   machine:
     image: prom/node-exporter:v1.9.1
     restart: unless-stopped

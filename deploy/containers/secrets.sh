@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the secrets that are missing, each readable by the one who needs it. compose.yaml runs it as root before all else.
+# Generates missing secrets, each readable only by the services that need it. compose.yaml runs this script as root at startup.
 # secrets.sh [FOLDER [TLS-FOLDER]]
 set -eu
 secrets=${1:-/secrets}
@@ -8,13 +8,13 @@ node=10001 prometheus=65534 grafana=472
 
 missing() { [ ! -e "$secrets/$1" ]; }
 
-make() { # make NAME OWNER[:GROUP] MODE: the standard input becomes the file
+make() { # make NAME OWNER[:GROUP] MODE: writes standard input to the file
   umask 077
   cat > "$secrets/$1.new"
   chown "$2" "$secrets/$1.new"
   chmod "$3" "$secrets/$1.new"
   mv "$secrets/$1.new" "$secrets/$1"
-  echo "made $1"
+  echo "Created the secret $1."
 }
 
 for name in cluster ops; do
@@ -26,10 +26,10 @@ if missing postgres; then openssl rand -hex 32 | make postgres 0 0400; fi
 if missing pgpass; then printf '*:*:*:analytics:%s\n' "$(cat "$secrets/postgres")" | make pgpass "$node" 0400; fi
 
 if [ ! -e "$tls/analytics.pem" ]; then
-  # For this machine alone; put a certificate of your own in its place.
+  # A self-signed certificate for localhost. Replace it with your own certificate.
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 825 -subj /CN=localhost \
     -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout "$tls/analytics.key" -out "$tls/analytics.pem.new" 2>/dev/null
   chmod 0400 "$tls/analytics.key"
   mv "$tls/analytics.pem.new" "$tls/analytics.pem"
-  echo "made a certificate for localhost"
+  echo "Created a self-signed certificate for localhost."
 fi

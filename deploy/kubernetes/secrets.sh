@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes the files that production/kustomization.yaml takes its secrets from; tokens that are there stay.
+# Generates the secret files that production/kustomization.yaml reads. Existing tokens are kept.
 # DATABASE_URL=postgres://USER:PASSWORD@HOST:5432/DATABASE secrets.sh
 set -eu
 folder=$(dirname "$0")/production/secrets
@@ -11,6 +11,6 @@ done
 if [ -n "${DATABASE_URL-}" ]; then
   printf 'DATABASE_URL=%s\n' "$DATABASE_URL" >"$folder/database.env"
 elif [ ! -s "$folder/database.env" ]; then
-  echo "$0: DATABASE_URL must be set: postgres://USER:PASSWORD@HOST:5432/DATABASE" >&2
+  echo "$0: DATABASE_URL is not set. Set it to postgres://USER:PASSWORD@HOST:5432/DATABASE." >&2
   exit 2
 fi

@@ -1,9 +1,9 @@
-# An example of what sets off each alert, and of what does not: promtool test rules alerts.test.yaml
+# Tests when the alerts fire and when they do not. Run: promtool test rules alerts.test.yaml
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 
 tests:
-  - name: a cluster at work sets off nothing
+  - name: a healthy cluster fires no alert
     interval: 1m
     input_series:
       - { series: 'up{job="analytics", instance="a"}', values: 1x60 }
@@ -23,14 +23,14 @@ tests:
     promql_expr_test:
       - { expr: 'ALERTS', eval_time: 60m, exp_samples: [] }
 
-  - name: a node that ends, and takes a shard with it
+  - name: a node stops and leaves a shard without an owner
     interval: 1m
     input_series:
       - { series: 'up{job="analytics", instance="a"}', values: 1x60 }
       - { series: 'up{job="analytics", instance="b"}', values: 1x29 0x30 }
       - { series: 'data_analysis_shard_owned{job="analytics", instance="a", shard="0"}', values: 1x60 }
       - { series: 'data_analysis_shard_owned{job="analytics", instance="b", shard="1"}', values: 1x29 stale }
-      # This one moves.
+      # This shard fails over to node a.
       - { series: 'data_analysis_shard_owned{job="analytics", instance="b", shard="2"}', values: 1x29 stale }
       - { series: 'data_analysis_shard_owned{job="analytics", instance="a", shard="2"}', values: _x30 1x30 }
     alert_rule_test:
@@ -41,14 +41,14 @@ tests:
         eval_time: 33m
         exp_alerts:
           - exp_labels: { job: analytics, instance: b, severity: page }
-            exp_annotations: { summary: Node b does not answer, command: analytics cluster status }
+            exp_annotations: { summary: Node b is unreachable, command: analytics cluster status }
       - alertname: AnalyticsShardWithoutOwner
         eval_time: 33m
         exp_alerts:
           - exp_labels: { job: analytics, shard: "1", severity: page }
-            exp_annotations: { summary: "No node runs shard 1: its stations wait", command: analytics shards }
+            exp_annotations: { summary: "Shard 1 has no owner, so its stations are not processed", command: analytics shards }
 
-  - name: no node at all
+  - name: no node is running
     interval: 1m
     input_series: []
     promql_expr_test:
@@ -57,13 +57,13 @@ tests:
         exp_samples:
           - { labels: 'ALERTS{alertname="AnalyticsNodeMissing", alertstate="firing", job="analytics", severity="page"}', value: 1 }
 
-  - name: records come in faster than they are worked on, and nothing goes out
+  - name: lag grows and no uploads are produced
     interval: 1m
     input_series:
       - { series: 'up{job="analytics", instance="a"}', values: 1x60 }
       - { series: 'data_analysis_lag_records{job="analytics", instance="a", topic="T", partition="0"}', values: 0+1000x60 }
       - { series: 'data_analysis_lag_records{job="analytics", instance="b", topic="T", partition="1"}', values: 0+1000x60 }
-      # Much, but it gets less.
+      # This lag is high but shrinking.
       - { series: 'data_analysis_lag_records{job="analytics", instance="a", topic="U", partition="0"}', values: 100000-1000x60 }
       - { series: 'data_analysis_fetched_records_total{job="analytics", instance="a", topic="T"}', values: 0+600x60 }
       - { series: 'data_analysis_produce_seconds_count{job="analytics", instance="a", topic="OUT"}', values: 5x60 }
@@ -73,12 +73,12 @@ tests:
         eval_time: 30m
         exp_alerts:
           - exp_labels: { job: analytics, topic: T, severity: page }
-            exp_annotations: { summary: "T: 60k records wait, and more come than go", command: analytics sources }
+            exp_annotations: { summary: "T: consumer lag is 60k records and growing", command: analytics sources }
       - alertname: AnalyticsNoUploads
         eval_time: 30m
         exp_alerts:
           - exp_labels: { job: analytics, severity: page }
-            exp_annotations: { summary: "Records come in, and no result goes out", command: analytics modules list }
+            exp_annotations: { summary: "Records are consumed, but no uploads are produced", command: analytics modules list }
 
   - name: records, calls and checkpoints that fail
     interval: 1m
@@ -103,7 +103,7 @@ tests:
         eval_time: 40m
         exp_alerts:
           - exp_labels: { job: analytics, instance: a, severity: page }
-            exp_annotations: { summary: "a: module calls wait 3s for a place in their pool", command: analytics modules list }
+            exp_annotations: { summary: "a: module calls wait 3s for a free slot in their pool", command: analytics modules list }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 40m

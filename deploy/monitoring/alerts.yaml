@@ -1,18 +1,18 @@
-# What somebody must look at, and the verb to begin with: severity "page" at once, "ticket" by daylight.
-# alerts.test.yaml has an example of each.
+# Prometheus alert rules (see docs/monitoring.md). Severity "page" needs immediate attention, and "ticket" can wait for working hours.
+# The "command" annotation is the first command to run. alerts.test.yaml tests the rules.
 groups:
   - name: analytics
     rules:
-      # A container that is gone has no address, and is not missed here; its shards are, where nobody took them.
+      # A removed container disappears from DNS and does not trigger this alert. The next alert fires if no node takes over its shards.
       - alert: AnalyticsNodeMissing
         expr: up{job="analytics"} == 0 or absent(up{job="analytics"})
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "Node {{ $labels.instance }} does not answer"
+          summary: "Node {{ $labels.instance }} is unreachable"
           command: analytics cluster status
 
-      # A shard that some node had within a day, and none has now. Their number never changes.
+      # Fires for a shard that had an owner within the last day and has none now. The rule assumes a constant number of shards.
       - alert: AnalyticsShardWithoutOwner
         expr: >-
           max by (job, shard) (last_over_time(data_analysis_shard_owned{job="analytics"}[1d]))
@@ -20,7 +20,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "No node runs shard {{ $labels.shard }}: its stations wait"
+          summary: "Shard {{ $labels.shard }} has no owner, so its stations are not processed"
           command: analytics shards
 
       - alert: AnalyticsPartitionStopped
@@ -28,7 +28,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.topic }} partition {{ $labels.partition }} is not read until somebody says where to go on"
+          summary: "{{ $labels.topic }} partition {{ $labels.partition }} is stopped until an operator sets its position"
           command: analytics positions show
 
       - alert: AnalyticsLagGrows
@@ -38,10 +38,10 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.topic }}: {{ $value | humanize }} records wait, and more come than go"
+          summary: "{{ $labels.topic }}: consumer lag is {{ $value | humanize }} records and growing"
           command: analytics sources
 
-      # Internal topics, whose names begin with the group and a dot, are no uploads.
+      # Records in the internal topics (GROUP.dead-letters and GROUP.replays) do not count as uploads.
       - alert: AnalyticsNoUploads
         expr: >-
           sum by (job) (rate(data_analysis_fetched_records_total{job="analytics"}[10m])) > 0
@@ -49,7 +49,7 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations:
-          summary: Records come in, and no result goes out
+          summary: Records are consumed, but no uploads are produced
           command: analytics modules list
 
       - alert: AnalyticsDeadLetters
@@ -59,10 +59,10 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: More than one record in twenty cannot be used
+          summary: Dead letters exceed 5% of the consumed records
           command: analytics dead-letters list --since 1h
 
-      # The time that an input takes beyond its calls is waiting, nearly always for a place in the pool.
+      # Processing time minus call time is waiting time, nearly always for a free slot in the pool.
       - alert: AnalyticsPoolFull
         expr: >-
           (sum by (job, instance) (rate(data_analysis_processing_seconds_sum{job="analytics"}[5m]))
@@ -71,7 +71,7 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }}: module calls wait {{ $value | humanizeDuration }} for a place in their pool"
+          summary: "{{ $labels.instance }}: module calls wait {{ $value | humanizeDuration }} for a free slot in their pool"
           command: analytics modules list
 
       - alert: AnalyticsCheckpointFails
@@ -79,7 +79,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot write to the database: nothing more is read or sent"
+          summary: "{{ $labels.instance }} cannot write checkpoints to the database, so consumption and uploads stall"
           command: analytics cluster status
 
       - alert: AnalyticsCheckpointSlow
@@ -87,14 +87,14 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }}: one checkpoint in twenty takes longer than {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: the 95th percentile of the checkpoint duration is {{ $value | humanizeDuration }}"
           command: analytics store show
 
       - alert: AnalyticsRecordsMissing
         expr: data_analysis_missing_records_total{job="analytics"} > 0
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.topic }}: records that one shard sent to another never came"
+          summary: "{{ $labels.topic }}: records sent between shards are missing"
           command: analytics shards
 
       - alert: AnalyticsDiskFull
@@ -104,5 +104,5 @@ groups:
         for: 15m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.mountpoint }} is nearly full, or will be within a day"
+          summary: "{{ $labels.instance }}: {{ $labels.mountpoint }} is nearly full or is predicted to be full within a day"
           command: analytics store show

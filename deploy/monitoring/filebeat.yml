@@ -1,4 +1,4 @@
-# The node's log into Elasticsearch: JSON lines of ANALYTICS__Log__File=/var/lib/analytics/analytics.log, on each node's machine.
+# Ships the node's log to Elasticsearch. Run it on every node's machine, and set ANALYTICS__Log__File=/var/lib/analytics/analytics.log.
 filebeat.inputs:
   - type: filestream
     id: analytics
@@ -8,7 +8,7 @@ filebeat.inputs:
           target: analytics
           add_error_key: true
     processors:
-      # When it happened, not when it was read.
+      # Use the time of the log entry instead of the time of ingestion.
       - timestamp:
           field: analytics.timestamp
           layouts: ["2006-01-02T15:04:05.000Z"]

@@ -1,6 +1,6 @@
-# Errors of the node's log to Sentry, by the OpenTelemetry Collector (its distribution "contrib"): a node itself knows no Sentry.
-# Both values stand in Sentry's project settings, under "Client Keys (DSN)", "OpenTelemetry (OTLP)".
-# Its user must be able to read the log: usermod --append --groups analytics otelcol-contrib, and a restart.
+# Sends errors from the node's log to Sentry through the OpenTelemetry Collector ("contrib" distribution). The node has no Sentry client.
+# The values of both variables are in Sentry's project settings, under "Client Keys (DSN)", "OpenTelemetry (OTLP)".
+# The collector must be able to read the log. Run "usermod --append --groups analytics otelcol-contrib" and restart the collector.
 receivers:
   filelog:
     include: [/var/lib/analytics/analytics*.log]

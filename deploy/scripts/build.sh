@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the program with all that it needs to run, compiled ahead for one system: no .NET has to be installed there.
+# Builds a self-contained, ahead-of-time compiled program for one platform. The target machine does not need .NET.
 set -euo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 # shellcheck source=deploy/scripts/requirements.sh
@@ -11,12 +11,12 @@ output=$root/.run/build runtime=linux-x64
 [ "$(uname -m)" = aarch64 ] && runtime=linux-arm64
 usage() {
   cat <<END
-Builds the program with all that it needs to run.
+Build a self-contained program for one platform.
 
 Usage: build.sh [--output FOLDER] [--runtime linux-x64|linux-arm64]
 
-  --output   where it is put [default: .run/build in the checkout]
-  --runtime  for which system [default: this one]
+  --output   Output directory [default: .run/build in the checkout]
+  --runtime  Target platform [default: the platform of this machine]
 END
 }
 while [ $# -gt 0 ]; do
@@ -31,14 +31,17 @@ done
 
 case $runtime in linux-x64 | linux-arm64) ;; *) refuse "--runtime $runtime" ;; esac
 require_dotnet
-say "building for $runtime..."
-# Only what an earlier build has put there goes.
-if [ -e "$output" ] && [ ! -f "$output/analytics.dll" ] && [ -n "$(ls -A "$output")" ]; then fail "--output $output: holds something else; name a new or an empty folder"; fi
+say "Building for $runtime..."
+# Delete the output directory only if it contains an earlier build.
+if [ -e "$output" ] && [ ! -f "$output/analytics.dll" ] && [ -n "$(ls -A "$output")" ]; then
+  fail "--output $output: The directory contains other files. Specify a new or empty directory."
+fi
 rm -rf "$output"
 if ! log=$(dotnet publish "$root/src/Analytics.Actors.Tool" -c Release -r "$runtime" --self-contained -o "$output" --nologo -v quiet 2>&1); then
   fail "$log"
 fi
 install -d "$output/deploy"
-cp -r "$root/deploy/scripts" "$root/deploy/systemd" "$root/deploy/README.md" "$output/deploy/"
-install -m 0644 "$root/cluster-config/production.json" "$root/cluster-config/pipeline.json" "$output/deploy/"
-say "built: $output"
+cp -r "$root/deploy/scripts" "$root/deploy/systemd" "$output/deploy/"
+cp -r "$root/docs" "$output/docs"
+install -m 0644 "$root"/cluster-config/{production,pipeline,node.schema,pipeline.schema}.json "$output/deploy/"
+say "Build written to $output"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Everyday work on the installed service: a menu, and the same as arguments.
+# Manages the installed service, from a menu or with a command argument. See docs/deployment.md.
 set -euo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/requirements.sh
@@ -10,15 +10,18 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 orders=(start stop restart reload status logs health backup restore uninstall)
 usage() {
   cat <<END
-Usage: manage-service.sh [ORDER], without one by a menu
+Usage: manage-service.sh [COMMAND]
 
-  start, stop, restart  the node; start waits until it is healthy, stop until its shards are released
-  reload                take up $configuration/pipeline.json
-  status, health        the service as systemd sees it; the node as it sees itself
-  logs [ARGUMENTS]      its log, as journalctl shows it: logs --follow
-  backup [FILE]         one consistent moment of the store, also while it runs [default: a new file in $backups, of which 14 are kept]
-  restore FILE          the store as it was; stops this node and starts it again. Stop all others first
-  uninstall             takes the program away; configuration and store stay
+Manage the installed service. Without a command, the script shows a menu.
+
+  start, stop, restart  Control the node. start waits until the node is healthy, and stop waits until it has released its shards.
+  reload                Apply $configuration/pipeline.json.
+  status, health        Print the systemd status, or the health that the node reports.
+  logs [ARGUMENTS]      Print the log. Arguments are passed to journalctl, for example: logs --follow
+  backup [FILE]         Write a consistent backup of the store, even while nodes run.
+                        [default: a new file in $backups, where the latest 14 are kept]
+  restore FILE          Stop this node, restore the store and start the node again. Stop all other nodes first.
+  uninstall             Remove the program. The configuration and the store are kept.
 END
 }
 
@@ -42,13 +45,13 @@ carry_out() {
       require_root
       local file=${1:-$backups/$(date -u +%Y-%m-%dT%H-%M-%SZ)}
       backup "$file"
-      say "backed up: $file"
+      say "Backup written to $file"
       if [ $# -eq 0 ]; then find "$backups" -name '20??-*Z' | sort -r | tail -n +15 | xargs -r rm; fi
       ;;
     restore)
       require_root
       [ $# -eq 1 ] || refuse "restore without FILE"
-      [ -f "$1" ] || fail "there is no such file: $1"
+      [ -f "$1" ] || fail "The backup file $1 was not found."
       systemctl stop "$unit"
       store restore <"$1" >&2
       carry_out start
@@ -58,7 +61,7 @@ carry_out() {
       systemctl disable --quiet --now "$unit" analytics-backup.timer 2>/dev/null || true
       rm -rf "/etc/systemd/system/$unit.service" /etc/systemd/system/analytics-backup.* /usr/local/bin/analytics "$program" "$program.previous"
       systemctl daemon-reload
-      say "gone; left: $configuration, $state, $backups, the user analytics"
+      say "Uninstalled. Kept: $configuration, $state, $backups and the user analytics."
       ;;
   esac
 }
@@ -67,13 +70,13 @@ case ${1-} in
   -h | --help) usage ;;
   "")
     [ -t 0 ] || { usage; exit 2; }
-    PS3="what? "
-    select order in "${orders[@]}" "nothing more"; do
+    PS3="Command number: "
+    select order in "${orders[@]}" "quit"; do
       case $order in
         "") ;;
-        "nothing more") exit ;;
+        "quit") exit ;;
         restore)
-          read -r -p "file: " file
+          read -r -p "Backup file: " file
           (carry_out restore "$file") || true
           ;;
         *) (carry_out "$order") || true ;;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the packages: the program as a tool for dotnet tool install, and the libraries for modules, their tests and embedded nodes.
+# Builds the NuGet packages: the program as a .NET tool, and the libraries for modules, module tests and embedded nodes.
 set -euo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 # shellcheck source=deploy/scripts/requirements.sh
@@ -12,14 +12,14 @@ all=$(sed -n 's:.*<ToolPackageRuntimeIdentifiers>\(.*\)</.*:\1:p' "$tool/Analyti
 output=$root/.run/packages runtimes=$all
 usage() {
   cat <<END
-Builds the packages: the tool and the workshop tool, each with one package per system, and the libraries.
+Build the NuGet packages: the tool and the workshop tool (one package per platform each), and the libraries.
 
 Usage: pack.sh [--output FOLDER] [--runtime RUNTIME]
 
-  --output   where they are put [default: .run/packages in the checkout]
-  --runtime  the tool for one system only [default: all of $all]
+  --output   Output directory [default: .run/packages in the checkout]
+  --runtime  Build the tools for one platform only [default: all of $all]
 
-The version is that of the newest tag, v1.2.3; MinVerVersionOverride=1.2.3 names another. To install the tool from the folder:
+The version comes from the latest tag, such as v1.2.3. Set MinVerVersionOverride=1.2.3 to override it. To install the tool from the directory:
   dotnet tool install -g Analytics.Actors.Tool --prerelease --source FOLDER
 END
 }
@@ -40,17 +40,17 @@ output=$(cd "$output" && pwd)
 cd "$root"
 pack() { # pack WHAT ARGUMENT...
   local log
-  say "packing $1..."
+  say "Packing $1..."
   shift
   log=$(dotnet pack "$@" -c Release -o "$output" --nologo -v quiet -p:RunAnalyzers=false 2>&1) || fail "$log"
 }
-if [ -n "$(git status --porcelain -- cluster-config 2>/dev/null)" ]; then say "note: cluster-config has changes of your own: the tool takes them with it"; fi
+if [ -n "$(git status --porcelain -- cluster-config 2>/dev/null)" ]; then say "Note: The tool will include your uncommitted changes in cluster-config."; fi
 if [ "$runtimes" = "$all" ]; then
   pack "the libraries and the tool"
 else
   pack "the libraries and the tool for $runtimes" "-p:ToolPackageRuntimeIdentifiers=$runtimes"
-  # It names all systems, for packages that are built elsewhere: dotnet tool install takes the one that fits.
+  # These packages list all platforms, including those built elsewhere. dotnet tool install selects the matching one.
   pack "the tool" "$tool" -p:CreateRidSpecificToolPackages=false
   pack "the workshop tool" "$root/src/Analytics.Actors.Workshop" -p:CreateRidSpecificToolPackages=false
 fi
-say "packed: $output"
+say "Packages written to $output"

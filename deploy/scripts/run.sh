@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# For development: an embedded broker and one node on it, until Ctrl-C.
+# Runs an embedded broker and one node for development, until Ctrl-C.
 set -euo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 # shellcheck source=deploy/scripts/service.sh
@@ -7,8 +7,8 @@ root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 
 usage() {
   cat <<END
-Runs one node for development, until Ctrl-C: on your Kafka where KAFKA_BOOTSTRAP_SERVERS names it, else on a broker of its own that
-forgets everything with its end. The state is in .run/development.db.
+Run one node for development until you press Ctrl-C. The node uses the brokers in KAFKA_BOOTSTRAP_SERVERS. If that variable is not set,
+the script starts an in-memory broker, which loses its records when it stops. The state is stored in .run/development.db.
 
 Usage: run.sh [ARGUMENTS OF analytics node]
 
@@ -20,19 +20,19 @@ case ${1-} in -h | --help) usage; exit ;; esac
 cd "$root"
 mkdir -p .run
 exec 8>.run/run.lock
-flock --nonblock 8 || fail "it runs already: one at a time, since they would share .run/development.db"
+flock --nonblock 8 || fail "run.sh is already running. Stop it first, because both instances would use .run/development.db."
 if [ -z "${KAFKA_BOOTSTRAP_SERVERS-}" ]; then
-  # In a session of its own, so that Ctrl-C stops the node first; it ends with its input.
+  # A separate process session lets Ctrl-C stop the node first. The broker exits when its standard input closes.
   coproc broker { exec setsid ./analytics broker 8>&-; }
   line=""
-  until [[ $line == "bootstrap: "* ]]; do read -r line <&"${broker[0]}" || fail "the broker has not started"; done
+  until [[ $line == "bootstrap: "* ]]; do read -r line <&"${broker[0]}" || fail "The embedded broker did not start."; done
   export KAFKA_BOOTSTRAP_SERVERS=${line#bootstrap: }
-  # What it held is gone with the last one.
+  # The stored offsets refer to the previous broker, whose records are gone.
   rm -f .run/development.db*
-  say "broker at $KAFKA_BOOTSTRAP_SERVERS"
+  say "The embedded broker listens on $KAFKA_BOOTSTRAP_SERVERS"
 fi
 ./analytics node --config cluster-config/development.json "$@" 8>&- &
 node=$!
 trap 'kill "$node" 2>/dev/null || true' INT TERM
-# The first wait ends with a signal, the second one with the node.
+# A signal interrupts the first wait. The second wait lasts until the node exits.
 wait "$node" || wait "$node"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the system user that the service runs as, and its folders.
+# Creates the service's system user and directories.
 set -euo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/service.sh
@@ -7,7 +7,7 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 case ${1-} in
   "") ;;
   -h | --help)
-    echo "Makes the system user and group analytics, and the folders $configuration and $state. Can be run again. As root."
+    echo "Create the system user and group analytics, and the directories $configuration and $state. The script is idempotent. Run as root."
     exit
     ;;
   *) refuse "$1" ;;

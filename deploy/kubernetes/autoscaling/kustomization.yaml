@@ -1,4 +1,4 @@
-# ../production with as many nodes as the lag asks for. Needs KEDA in the cluster.
+# ../production with autoscaling by consumer lag. Requires KEDA. See docs/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: analytics

@@ -5,25 +5,25 @@ metadata:
 spec:
   scaleTargetRef: { kind: StatefulSet, name: analytics }
   minReplicaCount: 3
-  # More nodes than shards (16) would have nothing to do.
+  # Nodes beyond the number of shards (16) would be idle.
   maxReplicaCount: 8
   advanced:
     horizontalPodAutoscalerConfig:
       behavior:
-        # Shards move with every change: one node at a time, and none goes in a lull.
+        # Every scaling step moves shards, so scale by one node at a time and do not scale down during a short quiet period.
         scaleUp: { stabilizationWindowSeconds: 120, policies: [{ type: Pods, value: 1, periodSeconds: 120 }] }
         scaleDown: { stabilizationWindowSeconds: 1800, policies: [{ type: Pods, value: 1, periodSeconds: 600 }] }
   triggers:
     - type: prometheus
       metadata:
-        # Where ../../monitoring/prometheus.yml is in use.
+        # The Prometheus server that uses ../../monitoring/prometheus.yml.
         serverAddress: http://prometheus.monitoring:9090
-        # Records that wait, for each node.
+        # Target lag per node, in records.
         threshold: "5000"
-        # Without an answer the number of nodes stays as it is.
+        # If the query returns no value, keep the current number of nodes.
         ignoreNullValues: "false"
-        # As the nodes tell it: Kafka's groups know no lag of topics keyed by station, and go on counting partitions that wait for an
-        # operator, whom more nodes do not help.
+        # Use the lag that the nodes report. Kafka's consumer group lag omits topics keyed by station. It also includes stopped
+        # partitions, which need an operator and not more nodes.
         query: >-
           sum(max by (topic, partition) (data_analysis_lag_records{job="analytics"})
           unless on (topic, partition) data_analysis_partition_stopped{job="analytics"} == 1)

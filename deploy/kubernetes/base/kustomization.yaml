@@ -1,4 +1,4 @@
-# Nodes without what differs between clusters: ../production adds it.
+# The base manifests. ../production adds the settings of a specific cluster.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [nodes.yaml, services.yaml, policies.yaml]

@@ -7,12 +7,12 @@ spec:
   selector: { matchLabels: { app.kubernetes.io/name: analytics } }
   replicas: 3
   podManagementPolicy: Parallel
-  # One node after the other, each when the one before it is ready again. Its shards go to the others and come back.
+  # Update one node at a time and wait until it is ready. Its shards move to the other nodes and back.
   updateStrategy: { type: RollingUpdate }
   template:
     metadata: { labels: { app.kubernetes.io/name: analytics } }
     spec:
-      # SIGTERM makes a node hand its shards over, within its stopDeadlineSeconds (30).
+      # On SIGTERM, a node hands over its shards within stopDeadlineSeconds (30).
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -42,7 +42,7 @@ spec:
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: ANALYTICS__NodeId, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ANALYTICS__Advertise, value: $(POD_IP) }
-            # Where pods have IPv6 alone: "::", here and for the other hosts below.
+            # For IPv6-only pods, use "::" here and for the other hosts below.
             - { name: ANALYTICS__Http__Host, value: 0.0.0.0 }
             - name: ANALYTICS__Http__Tokens
               value: >-
@@ -78,6 +78,6 @@ spec:
             - { name: tmp, mountPath: /tmp }
       volumes:
         - { name: secrets, secret: { secretName: analytics-tokens, defaultMode: 0440 } }
-        # What must survive is in PostgreSQL.
+        # All durable state is in PostgreSQL.
         - { name: state, emptyDir: {} }
         - { name: tmp, emptyDir: {} }

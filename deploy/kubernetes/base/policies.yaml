@@ -1,4 +1,4 @@
-# One node at a time may be taken away for maintenance.
+# Maintenance may evict only one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -15,10 +15,10 @@ spec:
   podSelector: { matchLabels: { app.kubernetes.io/name: analytics } }
   policyTypes: [Ingress]
   ingress:
-    # Nodes among themselves.
+    # Traffic between nodes.
     - from: [{ podSelector: { matchLabels: { app.kubernetes.io/name: analytics } } }]
       ports: [{ port: http }, { port: cluster }]
-    # Clients: pods of any namespace that are labelled so, an ingress controller for example.
+    # Clients: pods with this label in any namespace, such as an ingress controller.
     - from: [{ namespaceSelector: {}, podSelector: { matchLabels: { analytics-client: "true" } } }]
       ports: [{ port: http }, { port: grpc }]
     - from: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]

@@ -1,4 +1,4 @@
-# For clients: any node answers for the whole cluster.
+# The service for clients. Any node responds for the whole cluster.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +9,7 @@ spec:
     - { name: http, port: 8000, targetPort: http }
     - { name: grpc, port: 50051, targetPort: grpc, appProtocol: kubernetes.io/h2c }
 ---
-# Each node by its own address, ready or not: for Prometheus, and for orders to one of them.
+# A headless service that lists every node, ready or not, for Prometheus and for requests to a specific node.
 apiVersion: v1
 kind: Service
 metadata:
