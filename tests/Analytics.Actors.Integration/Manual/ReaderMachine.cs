@@ -1,0 +1,126 @@
+using System.Runtime.Versioning;
+using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests;
+
+namespace Analytics.Actors.Integration.Manual;
+
+/// <summary>
+/// The machine of a reader who follows a page: a temporary home folder with a clone, <c>analytics</c> on the PATH, and private ports in place of the
+/// default ports. Each shell block runs in a new shell, in the directory where the previous block ended.
+/// </summary>
+[SupportedOSPlatform("linux")]
+internal sealed class ReaderMachine : IDisposable
+{
+    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(3), RetryLimit = TimeSpan.FromMinutes(1);
+
+    private readonly TestFolder home = new();
+    private readonly ReservedPort brokerPort = new(), httpPort = new();
+    private readonly List<AnalyticsProcess> terminals = [];
+    private readonly string page;
+    private readonly (string Name, string Value)[] environment;
+    private string directory;
+
+    public ReaderMachine(string page)
+    {
+        this.page = page;
+        Janitor.WatchFolder(home.Path);
+        directory = home.File("clone");
+        CopyFolder(ManualPage.InCheckout("cluster-config"), Path.Combine(directory, "cluster-config"));
+        WriteLauncher(Path.Combine(directory, "analytics"));
+        environment =
+        [
+            ("HOME", home.Path), ("PATH", $"{directory}:{Environment.GetEnvironmentVariable("PATH")}"),
+            ("KAFKA_BOOTSTRAP_SERVERS", $"127.0.0.1:{brokerPort.Number}"), ("ANALYTICS_ADDRESS", $"127.0.0.1:{httpPort.Number}"),
+            ("ANALYTICS__Http__Port", $"{httpPort.Number}"), ("ANALYTICS__Metrics__Port", "0"), ("ANALYTICS__Grpc__Port", "0"),
+            ("ANALYTICS__Cluster__Port", "0"),
+        ];
+    }
+
+    public async Task FollowAsync(IEnumerable<PageStep> steps)
+    {
+        foreach (var step in steps)
+        {
+            if (step is FileStep file) Save(file);
+            else await RunAsync((CommandStep)step);
+            foreach (var terminal in terminals) terminal.HasExited.ShouldBeFalse($"{page}:{step.Line}: a background command {terminal.State()}");
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var terminal in Enumerable.Reverse(terminals)) terminal.Dispose();
+        brokerPort.Dispose();
+        httpPort.Dispose();
+        home.Dispose();
+    }
+
+    private void Save(FileStep file)
+    {
+        var path = Path.Combine(directory, file.Path);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllText(path, file.Content);
+    }
+
+    private async Task RunAsync(CommandStep command)
+    {
+        var (code, output) = ((int?)null, "");
+        switch (command.Mode)
+        {
+            case RunMode.Background:
+                var terminal = Start(command.Script);
+                terminals.Add(terminal);
+                await Wait.UntilAsync(() => IsAsPrinted(output = terminal.Output), RetryLimit, Failure);
+                break;
+            case RunMode.Retry:
+                await Wait.UntilAsync(SucceedsAsync, RetryLimit, Failure);
+                break;
+            default:
+                if (!await SucceedsAsync()) Assert.Fail(Failure());
+                break;
+        }
+
+        async Task<bool> SucceedsAsync()
+        {
+            var lastDirectory = home.File("last-directory");
+            using var shell = Start($"{command.Script}pwd > '{lastDirectory}'\n");
+            (code, output) = (await shell.ExitAsync(CommandLimit), shell.Output);
+            if (code != 0) return false;
+            directory = (await File.ReadAllTextAsync(lastDirectory)).TrimEnd('\n');
+            return IsAsPrinted(output);
+        }
+
+        bool IsAsPrinted(string actual) => command.Output is null || PrintedOutput.Matches(command.Output, actual);
+
+        string Failure() =>
+            $"{page}:{command.Line}:\n{command.Script}--- the page prints:\n{command.Output}--- the real output (exit code {code}):\n{output}\n"
+            + string.Concat(terminals.Select(terminal => $"--- a background command {terminal.State()}"));
+    }
+
+    private AnalyticsProcess Start(string script) => AnalyticsProcess.Start(
+        directory, environment, ["-c", $"exec 2>&1; set -eo pipefail; unset ANALYTICS_TOKEN DEMO_BOOTSTRAP\n{script}"], program: "bash");
+
+    // This script replaces ./analytics, which would build the program. No environment variable sets the broker's port, so the script adds the option.
+    private void WriteLauncher(string path)
+    {
+        var program = Environment.GetEnvironmentVariable("ANALYTICS_TEST_PROGRAM") is { Length: > 0 } installed
+            ? $"'{installed}'"
+            : $"dotnet '{Path.Combine(AppContext.BaseDirectory, "analytics.dll")}'";
+        File.WriteAllText(path, $"""
+            #!/bin/sh
+            [ "$1" != broker ] || set -- "$@" --port {brokerPort.Number}
+            ANALYTICS_PROGRAM=$0 exec {program} "$@"
+
+            """);
+        File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+    }
+
+    private static void CopyFolder(string source, string target)
+    {
+        foreach (var file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
+        {
+            var copy = Path.Combine(target, Path.GetRelativePath(source, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+}
