@@ -68,7 +68,7 @@ public class HelpTests
             (run.Code, run.Error).ShouldBe((2, says));
         }
 
-        (await CommandRun.RunAsync()).Error.ShouldStartWith("analytics VERB");
+        (await CommandRun.RunAsync()).Error.ShouldStartWith("analytics COMMAND");
     }
 
     private static IEnumerable<Command> Below(Command command) =>
