@@ -28,7 +28,7 @@ internal static partial class PrintedOutput
     [GeneratedRegex(
         """
           \d{4}-\d\d-\d\d\ \d\d:\d\d:\d\dZ                      # a time that a command prints; sample records use the ISO form, which is compared
-        | (?<="time(?:stamp)?":)[\d.]+                          # a Unix time
+        | (?<="time(?:stamp)?":\ ?)[\d.]+                       # a Unix time
         | \b(?:\d+(?:\.\d+)?\ ?(?:µs|us|ms|min|s|m|h|d))+\b     # a duration
         | (?<=127\.0\.0\.1:)\d+                                 # a port
         | (?<=[A-Z]:)\d+:\d+                                    # the partition and offset in a batch id
