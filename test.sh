@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs missing test dependencies, builds the solution and runs one tier of tests. tests/README.md describes the tiers.
+# Installs missing test dependencies, builds the solution and runs one tier of tests. docs/testing.md describes the tiers.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 usage() {

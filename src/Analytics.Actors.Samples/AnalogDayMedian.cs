@@ -15,7 +15,7 @@ namespace Analytics.Actors.Samples;
 /// more of zeros at the start of a history that has values later. The second is a sequence that has ended and whose log probability is below
 /// <see cref="DropoutLogProbability"/>, estimated from how often the same hours are zero on other days. Eight hours that are otherwise never zero
 /// reach this threshold. An ongoing sequence of zeros is kept, because the station may be out of service.</para> <para>The constants were tuned on
-/// the first 80 % of the hours of a public data set and validated on the rest; see Replay/README.md. A median omits rare peaks, so the sum of the
+/// the first 80 % of the hours of a public data set and validated on the rest; see docs/shipped-modules.md. A median omits rare peaks, so the sum of the
 /// forecast is lower than the expected energy.</para></remarks>
 internal static class AnalogDayMedian
 {

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Samples;
 /// <c>yyyy-MM-dd HH:mm:ss</c>, in the time zone of the grid's times. It is null if the latest time cannot be parsed.</item> <item><c>unit</c>:
 /// <c>kW</c>. <c>method</c>: <see cref="Method"/>, which changes whenever the forecast for the same input changes.</item> <item><c>historyHours</c>:
 /// the number of grid hours used, excluding missing hours and suspected outages.</item> <item><c>forecastEnergyKwh</c>, <c>forecastPeakKw</c>: the
-/// sum and the maximum of the forecast. The forecast consists of medians, so both tend to be below the actual values; see Replay/README.md.</item>
+/// sum and the maximum of the forecast. The forecast consists of medians, so both tend to be below the actual values; see docs/shipped-modules.md.</item>
 /// <item><c>gridCapacityKw</c>: the station's <c>gridCapacity</c>, passed on for modules that see only this result. It is null if PARAM is
 /// missing.</item> </list></remarks>
 public sealed class LoadPrediction : SynchronousModule

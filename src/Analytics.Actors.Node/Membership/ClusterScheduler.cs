@@ -8,7 +8,7 @@ namespace Analytics.Actors.Node.Membership;
 
 /// <summary>
 /// An Akka scheduler that sleeps until the next task is due. Akka's default scheduler wakes up at every tick, which multiplies the CPU time
-/// of an idle cluster member. README.md in this folder has the measurement.
+/// of an idle cluster member. docs/benchmarks.md has the measurement.
 /// </summary>
 /// <remarks>
 /// What is repeated comes at multiples of its interval, so that one awakening serves as many as possible. A member that is alone has nobody to gossip with,

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Node.Membership;
 /// </summary>
 /// <remarks>
 /// Akka's DotNetty transport shuts the actor system down when an outbound TLS handshake fails (akkadotnet/akka.net pull requests 7839 and 7939).
-/// README.md in this folder explains why a node must survive that failure.
+/// docs/cluster.md explains why a node must survive that failure.
 /// </remarks>
 internal sealed class NodeTransport : Transport
 {

@@ -14,7 +14,7 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 namespace Analytics.Actors.Tests.CoreRules;
 
 /// <summary>
-/// Follows one record through Core from its source to the upload, as src/ARCHITECTURE.md describes. Each step is a message or an effect, and the file
+/// Follows one record through Core from its source to the upload, as docs/architecture.md describes. Each step is a message or an effect, and the file
 /// with that name is the next one to read. Step through this test in a debugger to see the control flow. The test plays the role of the Node project.
 /// </summary>
 public class PathOfARecordTests

@@ -76,7 +76,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
     [Fact]
     public void What_the_page_says_works_as_it_stands()
     {
-        var page = File.ReadAllText(Path.Combine(Repository.Root, "src", "Analytics.Actors.Node", "README.md"));
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "embedding.md"));
         var blocks = page.Split("```json\n").Skip(1).Select(part => part[..part.IndexOf("```", StringComparison.Ordinal)]).ToList();
         Valid($"{{ {blocks[0]} }}").Kafka.BootstrapServers.ShouldBe("127.0.0.1:9092");
         // Which the sample application runs.

@@ -313,7 +313,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
         var listed = (await node.ReadAsync("/api/v1")).AsArray().Select(entry => entry!["path"]!.GetValue<string>()).ToList();
         listed.ShouldContain("/api/v1/dead-letters/ID");
         listed.ShouldContain("POST /api/v1/station/pause");
-        var readme = File.ReadAllText(Path.Combine(Repository.Root, "src/Analytics.Actors.Node/Http/README.md"));
+        var readme = File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/http-api.md"));
         var named = Named().Matches(readme).Select(path => path.Groups[1].Value).ToList();
         named.Count.ShouldBeGreaterThan(10);
         named.Except(listed).ShouldBeEmpty();

@@ -9,7 +9,7 @@ public sealed class GapMessagesTests
     [Fact]
     public void Each_reason_begins_with_the_words_that_the_manual_explains()
     {
-        var manual = File.ReadAllText(Path.Combine(Repository.Root, "deploy", "README.md"));
+        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "operations.md"));
         foreach (var reason in Enum.GetValues<GapReason>().Where(reason => reason != GapReason.Operator))
         {
             var words = GapMessages.Explain(reason, new LogRange(0, 990)).Split(": ");

@@ -86,7 +86,7 @@ public partial class ReferencePageTests
         List<string> parts = [$"## {NameOf(command)}", Markdown.Escape(command.Description!), $"```text\n{HelpText.Usage(command)}\n```"];
         var access = command.Options.Where(NodeClient.IsAccess).Select(option => option.Name).ToHashSet();
         var entries = HelpText.Entries(command).Where(entry => !access.Contains(entry.Name.Split(' ')[0]))
-            .Select(entry => new[] { $"`{entry.Name}`", entry.Description.Replace(Environment.UserName, "your user name", StringComparison.Ordinal) }).ToList();
+            .Select(entry => new[] { $"`{entry.Name}`", entry.Description }).ToList();
         if (entries.Count > 0) parts.Add(Markdown.Table(["Argument or option", "Description"], entries));
         if (access.Count > 0) parts.Add($"This command also takes the [connection options](#connection-options) {string.Join(", ", access.Select(name => $"`{name}`"))}.");
         var more = command.Options.Select(option => option.Action).OfType<HelpWithExamples>().Select(help => help.Text);

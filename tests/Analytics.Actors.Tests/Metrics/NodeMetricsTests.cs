@@ -321,9 +321,9 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void The_readme_names_metrics_that_there_are()
+    public void The_monitoring_page_names_only_metrics_that_exist()
     {
-        var named = Named().Matches(File.ReadAllText(Path.Combine(Repository.Root, "src/Analytics.Actors.Node/Metrics/README.md")))
+        var named = Named().Matches(File.ReadAllText(Path.Combine(Repository.Root, "docs/monitoring.md")))
             .Select(metric => metric.Groups[1].Value).ToList();
         named.Count.ShouldBeGreaterThan(5);
         named.Except(Scrape().Families.Keys).ShouldBeEmpty();

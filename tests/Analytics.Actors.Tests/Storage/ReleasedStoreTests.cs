@@ -21,7 +21,7 @@ namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>
 /// Checks that the current version opens databases written by released versions without loss. Each database is named after the commit of its release.
-/// Released/README.md describes how they were created.
+/// docs/testing.md describes how they were created.
 /// </summary>
 public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {

@@ -66,7 +66,7 @@ public partial class CodingRuleTests
     private static readonly HashSet<string> TopLevel = new(StringComparer.Ordinal)
     {
         "src", "tests", "cluster-config", "deploy", "docs", ".ci", ".github", ".git", ".run", "TestResults",
-        "Analytics.Actors.sln", "README.md", "ARCHITECTURE.md", "LICENSE", "global.json", "analytics", "test.sh",
+        "Analytics.Actors.sln", "README.md", "LICENSE", "global.json", "analytics", "test.sh",
         ".editorconfig", ".gitignore", ".gitattributes", ".dockerignore", "Directory.Build.props", "Directory.Packages.props", "nuget.config",
     };
 
@@ -150,7 +150,7 @@ public partial class CodingRuleTests
         foreach (var folder in new[] { "src", "tests", "cluster-config", "deploy" }.Where(folder => Directory.Exists(Path.Combine(Repository.Root, folder))))
         {
             foreach (var file in Repository.Files(folder, "*").Where(IsText))
-                findings.AddRange(Lines(file, Unfinished, "do it now, or write it into the list of what is not there in cluster-config/README.md"));
+                findings.AddRange(Lines(file, Unfinished, "do it now, or add it to the limitations in docs/guarantees.md"));
         }
 
         Report(findings);

@@ -35,12 +35,12 @@ public partial class LayerTests
     [Fact]
     public void The_architecture_page_lists_every_source_folder()
     {
-        var lines = File.ReadAllLines(Path.Combine(Repository.Root, "src", "ARCHITECTURE.md"));
+        var lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "architecture.md"));
         var folders = Repository.Files("src", "*.cs").Select(file => Repository.Relative(file).Split('/')).Where(path => path.Length > 3)
             .Select(path => (Project: path[1], Folder: path[2])).Distinct();
-        folders.Where(room => !lines.Any(line => line.StartsWith("| [", StringComparison.Ordinal) && line.Contains($"]({room.Project})", StringComparison.Ordinal)
+        folders.Where(room => !lines.Any(line => line.StartsWith("| [", StringComparison.Ordinal) && line.Contains($"](../src/{room.Project})", StringComparison.Ordinal)
                 && Regex.IsMatch(line, $@"\b{room.Folder}\b")))
-            .ShouldBeEmpty("name it in the row of its project in src/ARCHITECTURE.md, behind those that it uses");
+            .ShouldBeEmpty("name it in the row of its project in docs/architecture.md, after the folders that it uses");
     }
 
     [Fact]

@@ -34,8 +34,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
 
     public static Option<bool> Json() => new("--json") { Description = "Print the output as JSON." };
 
-    public static Option<string> By(string says) =>
-        new("--by") { Description = says, HelpName = "NAME", DefaultValueFactory = _ => $"{Environment.UserName}@{Environment.MachineName}" };
+    public static Option<string> By(string description) => new("--by")
+    {
+        Description = $"{description} [default: USER@HOST]", HelpName = "NAME", DefaultValueFactory = _ => $"{Environment.UserName}@{Environment.MachineName}",
+    };
 
     private static readonly Option<string?> Token =
         new("--token") { Description = $"API bearer token. Prefer the environment variable {TokenVariable}.", HelpName = "TOKEN" };
@@ -130,7 +132,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
                 ? string.Join(", ", silent.SelectMany(nodes => nodes.Split(',')))
                 : "";
             if (nowSilent.Length > 0 && nowSilent != reportedUnreachable)
-                await ReportAsync($"No response from {nowSilent}. Their data comes from the database or is missing.").ConfigureAwait(false);
+                await ReportAsync($"No response from {nowSilent}. The affected data comes from the database or is missing.").ConfigureAwait(false);
             reportedUnreachable = nowSilent;
             if (answer.IsSuccessStatusCode && body is not null) return body;
             var why = body is JsonObject failure ? failure["error"]?.ToString() ?? text : text;
