@@ -98,10 +98,10 @@ public sealed class BenchCommandTests
     }
 
     [Theory]
-    [InlineData("bench nonsense: there is no such scenario; there are mix, ", "nonsense")]
-    [InlineData("--runs 0: must be a whole number, 1 to 1000", "mix", "--runs", "0")]
-    [InlineData("--records 1e6: must be a whole number, 1000 to 100000000", "--records", "1e6")]
-    [InlineData("--bootstrap nowhere: must be HOST:PORT, several joined by commas", "--bootstrap", "nowhere")]
+    [InlineData("Unknown scenario \"nonsense\". Available scenarios: mix, ", "nonsense")]
+    [InlineData("--runs 0: must be an integer from 1 to 1000", "mix", "--runs", "0")]
+    [InlineData("--records 1e6: must be an integer from 1000 to 100000000", "--records", "1e6")]
+    [InlineData("--bootstrap nowhere: The value must be one or more HOST:PORT addresses, separated by commas", "--bootstrap", "nowhere")]
     public async Task Wrong_arguments_are_refused(string message, params string[] arguments)
     {
         var run = await CommandRun.InWorkshopAsync(["bench", .. arguments]);
@@ -113,7 +113,7 @@ public sealed class BenchCommandTests
     public async Task Brokers_that_do_not_answer_are_told_of_once_and_at_once()
     {
         var run = await CommandRun.InWorkshopAsync("bench", "mix", "uc2", "--bootstrap", "127.0.0.1:1");
-        (run.Code, run.Output, run.Error.TrimEnd()).ShouldBe((1, "", "no broker answers at 127.0.0.1:1: the connection is refused"));
+        (run.Code, run.Output, run.Error.TrimEnd()).ShouldBe((1, "", "Cannot reach a broker at 127.0.0.1:1: the connection was refused."));
     }
 
     [Fact]

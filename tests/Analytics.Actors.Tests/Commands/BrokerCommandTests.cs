@@ -36,7 +36,7 @@ public sealed class BrokerCommandTests
     }
 
     [Theory]
-    [InlineData(BrokerCommand.DefaultPort, "where nodes and verbs look by themselves")]
+    [InlineData(BrokerCommand.DefaultPort, "the default address for nodes and commands")]
     [InlineData(18_100, "KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:18100")]
     public void Where_it_is_found_is_said_for_the_port_that_it_has(int port, string expected) =>
         BrokerCommand.DescribeAddress($"127.0.0.1:{port}", port).ShouldContain(expected);

@@ -52,16 +52,16 @@ public class HelpTests
     public async Task Wrong_arguments_name_the_help_that_says_more()
     {
         (await CommandRun.RunAsync("cluster", "down", "--yse")).Error.ShouldBe(
-            "--yse: there is no such option; did you mean \"--yes\"?\nsee: analytics cluster down --help\n");
+            "Unknown option \"--yse\". Did you mean \"--yes\"?\nRun \"analytics cluster down --help\" for usage.\n");
         foreach (var (line, says) in new[]
         {
-            ("clustre status", "clustre: there is no such verb; did you mean \"cluster\"?\nsee: analytics --help\n"),
-            ("cluster stauts --json", "stauts: there is no such verb; did you mean \"status\"?\nsee: analytics cluster --help\n"),
-            ("cluster", "cluster: say which: show, status, leave, down, tail\nsee: analytics cluster --help\n"),
-            ("trace", "trace: needs --records\nsee: analytics trace --help\n"),
-            ("cluster leave", "cluster leave: needs NODE\nsee: analytics cluster leave --help\n"),
-            ("cluster status --jsno", "--jsno: there is no such option; did you mean \"--json\"?\nsee: analytics cluster status --help\n"),
-            ("cluster leave a b", "b: is one argument too many\nsee: analytics cluster leave --help\n"),
+            ("clustre status", "Unknown command \"clustre\". Did you mean \"cluster\"?\nRun \"analytics --help\" for usage.\n"),
+            ("cluster stauts --json", "Unknown command \"stauts\". Did you mean \"status\"?\nRun \"analytics cluster --help\" for usage.\n"),
+            ("cluster", "\"cluster\" requires a subcommand: show, status, leave, down, tail.\nRun \"analytics cluster --help\" for usage.\n"),
+            ("trace", "\"trace\" requires --records.\nRun \"analytics trace --help\" for usage.\n"),
+            ("cluster leave", "\"cluster leave\" requires NODE.\nRun \"analytics cluster leave --help\" for usage.\n"),
+            ("cluster status --jsno", "Unknown option \"--jsno\". Did you mean \"--json\"?\nRun \"analytics cluster status --help\" for usage.\n"),
+            ("cluster leave a b", "Unexpected argument \"b\".\nRun \"analytics cluster leave --help\" for usage.\n"),
         })
         {
             var run = await CommandRun.RunAsync(line.Split(' '));

@@ -31,10 +31,10 @@ public sealed class MemberCommandTests : IDisposable
         run.Row("node-2")[4].ShouldBe("router+shard+api");
 
         run = await CommandRun.AtAsync(first, "cluster", "leave", "nobody");
-        (run.Code, run.Error.Trim()).ShouldBe((1, "there is no node \"nobody\"; analytics cluster show lists them"));
+        (run.Code, run.Error.Trim()).ShouldBe((1, "Node \"nobody\" was not found. List the nodes with \"analytics cluster show\"."));
         run = await CommandRun.AtAsync(first, "cluster", "leave", "node-2", "--by", "anna");
         run.Code.ShouldBe(0, run.Error);
-        (await second.Host.Ending).Reason.ShouldBe("told to leave by anna");
+        (await second.Host.Ending).Reason.ShouldBe("The node left the cluster at the request of anna.");
         await second.Host.StopAsync();
         await second.Server.StopAsync();
         await first.WaitUntilAsync("it is heard that it has left", async () => (await CommandRun.AtAsync(first, "cluster", "show")).Row("node-2")[1] == "left");

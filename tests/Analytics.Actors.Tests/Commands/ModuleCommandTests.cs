@@ -44,7 +44,7 @@ public sealed class ModuleCommandTests : IDisposable
         JsonNode.Parse(json.Output)!["input"]!["stationId"]!.GetValue<string>().ShouldBe("S1");
 
         var again = await CommandRun.RunAsync("modules", "new", "peak_power", "--pipeline", pipeline);
-        (again.Code, again.Error.Trim()).ShouldBe((2, $"peak_power: {pipeline} has a module of that name already"));
+        (again.Code, again.Error.Trim()).ShouldBe((2, $"Module \"peak_power\" already exists in {pipeline}."));
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class ModuleCommandTests : IDisposable
         tried = await CommandRun.RunAsync("modules", "try", "bad", "--pipeline", pipeline, "--records", Path.Combine(folder, "records.jsonl"));
         tried.Code.ShouldBe(2);
         tried.Error.ShouldContain("bad cannot be loaded: ModuleNotFoundError: No module named 'nothing_like_it' (bad.py:1, in <module>); /");
-        tried.Error.ShouldContain("code.pythons of the node");
+        tried.Error.ShouldContain("the node's code.pythons");
         using var error = new StringWriter();
         ConfigCheck.Run(pipeline, null, false, TextWriter.Null, error).ShouldBe(2);
         error.ToString().Trim()
@@ -90,7 +90,7 @@ public sealed class ModuleCommandTests : IDisposable
         await File.WriteAllTextAsync(pipeline, declared.Replace("\"mine\": {", "\"mine\": { \"callTimeout\": \"200ms\",", StringComparison.Ordinal));
         await File.WriteAllTextAsync(code, "import time\ndef mine(station_id, module_input):\n    time.sleep(60)\n");
         tried = await CommandRun.RunAsync(words);
-        (tried.Code, tried.Error.Contains("no answer within 200 ms", StringComparison.Ordinal)).ShouldBe((1, true), tried.Error);
+        (tried.Code, tried.Error.Contains("did not return within 200 ms", StringComparison.Ordinal)).ShouldBe((1, true), tried.Error);
     }
 
     [Fact]
@@ -142,13 +142,13 @@ public sealed class ModuleCommandTests : IDisposable
         first.Output.ShouldContain("fee: 41");
         first.Error.ShouldNotContain("nowhere");
         (await CommandRun.RunAsync("modules", "try", "fee", "--pipeline", pipeline, "--records", records, "--station", "S3")).Error
-            .ShouldContain("fee is not called for station S3");
+            .ShouldContain("do not trigger fee for station S3");
     }
 
     [Theory]
     [InlineData("a module", "letters, digits and underscores")]
     [InlineData("../m", "letters, digits and underscores")]
-    [InlineData("load_prediction", "has a module of that name already")]
+    [InlineData("load_prediction", "already exists in")]
     public async Task A_name_that_cannot_be_used_is_refused_and_nothing_is_written(string name, string expected)
     {
         var run = await CommandRun.RunAsync("modules", "new", name, "--pipeline", pipeline);
@@ -195,8 +195,8 @@ public sealed class ModuleCommandTests : IDisposable
             """{"topic": "SCHEDULE-DEVICE-METER", "partition": 0, "offset": 0, "timestamp": 1762225200000, "value": {"stationId": "S1", "meterPower": 1}}""");
         var run = await CommandRun.RunAsync("modules", "try", "station_guidance", "--records", records, "--pipeline", pipeline);
         run.Code.ShouldBe(2);
-        run.Error.ShouldContain("station_guidance is not called for these records: it reads SCHEDULE-CAR-ORDER");
-        (await CommandRun.RunAsync("modules", "try", "station_guidance", "--pipeline", pipeline)).Error.ShouldContain("say --records FILE, or --station ID");
+        run.Error.ShouldContain("These records do not trigger station_guidance, which reads SCHEDULE-CAR-ORDER");
+        (await CommandRun.RunAsync("modules", "try", "station_guidance", "--pipeline", pipeline)).Error.ShouldContain("requires --records FILE or --station ID");
         (await CommandRun.RunAsync("modules", "try", "station_guidanc", "--records", "-", "--pipeline", pipeline)).Error.ShouldContain(
             "did you mean \"station_guidance\"?");
     }

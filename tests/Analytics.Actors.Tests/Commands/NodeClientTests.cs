@@ -7,10 +7,10 @@ namespace Analytics.Actors.Tests.CommandLines;
 public class NodeClientTests
 {
     [Theory]
-    [InlineData(HttpStatusCode.OK, "null", "answers 200 and gives no reason")]
-    [InlineData(HttpStatusCode.ServiceUnavailable, "{\"error\":\"\"}", "answers 503 and gives no reason")]
+    [InlineData(HttpStatusCode.OK, "null", "returned HTTP 200 without a reason")]
+    [InlineData(HttpStatusCode.ServiceUnavailable, "{\"error\":\"\"}", "returned HTTP 503 without a reason")]
     [InlineData(HttpStatusCode.ServiceUnavailable, "{\"error\":\"the node is starting\"}", "the node is starting")]
-    [InlineData(HttpStatusCode.BadGateway, "", "is not a node of this system")]
+    [InlineData(HttpStatusCode.BadGateway, "", "is not an Analytics.Actors node")]
     public async Task No_answer_goes_by_without_a_word(HttpStatusCode status, string body, string says)
     {
         using var handler = new Answering(status, body);

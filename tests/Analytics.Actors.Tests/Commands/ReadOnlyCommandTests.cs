@@ -74,12 +74,12 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     {
         var run = await CommandRun.AtAsync(node, "modules", "try", "load_prediction", "--station", LiveNodeFixture.Odd);
         run.Code.ShouldBe(0, run.Error);
-        run.Output.ShouldStartWith($"input of station {LiveNodeFixture.Odd}\n");
+        run.Output.ShouldStartWith($"Input for station {LiveNodeFixture.Odd}\n");
         run.Output.ShouldContain("loadForecast: 24 entries");
         // One that the cluster does not have yet.
         run = await CommandRun.AtAsync(node, "modules", "try", "electricity_price", "--station", LiveNodeFixture.Plain);
         (run.Code, run.Error.TrimEnd().Split('\n')[^1]).ShouldBe((2,
-            $"before that: analytics records SCHEDULE-CAR-PRICE --station {LiveNodeFixture.Plain} | analytics modules try electricity_price --records -"));
+            $"To try the module before you deploy it, run: analytics records SCHEDULE-CAR-PRICE --station {LiveNodeFixture.Plain} | analytics modules try electricity_price --records -"));
     }
 
     [Fact]
@@ -113,8 +113,8 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     {
         var run = await Look("batches", "--module", "load_prediction");
         run.Code.ShouldBe(0, run.Error);
-        run.Output.Trim().ShouldBe("no batches", "a complete batch is not kept");
-        (await Look("batches", "--open")).Output.Trim().ShouldBe("no batches");
+        run.Output.Trim().ShouldBe("No batches.", "a complete batch is not kept");
+        (await Look("batches", "--open")).Output.Trim().ShouldBe("No batches.");
         (await Json("batches")).ShouldBeOfType<JsonArray>();
     }
 
@@ -137,7 +137,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     {
         var run = await Look("positions", "show");
         run.Code.ShouldBe(0, run.Error);
-        run.Lines[0].ShouldMatch("^topic  +partition  next  end  lag  life  state$");
+        run.Lines[0].ShouldMatch("^topic  +partition  next  end  lag  incarnation  state$");
         run.Row("SCHEDULE-STATION-REALTIME-DATA").ShouldBe(["SCHEDULE-STATION-REALTIME-DATA", "0", "1", "1", "0", "0", "read", "by", "node-1"]);
     }
 
@@ -154,7 +154,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         (await Look("log", "tail", "--station", "nobody")).Output.Trim().ShouldBeEmpty();
         (await Look("log", "tail", "--node", "node-1", "--lines", "3")).Lines.Count.ShouldBe(3);
         run = await CommandRun.AtAsync(node, "log", "tail", "--node", "node-9");
-        (run.Code, run.Output, run.Error).ShouldBe((2, "", "--node node-9: there is no such node; there are node-1; did you mean \"node-1\"?\n"));
+        (run.Code, run.Output, run.Error).ShouldBe((2, "", "Node \"node-9\" was not found. Known nodes: node-1. Did you mean \"node-1\"?\n"));
         var lines = (await Look("log", "tail", "--json", "--lines", "3")).Lines.Select(line => JsonNode.Parse(line)!).ToList();
         lines.Select(line => (long)line["number"]!).ShouldBeInOrder(SortDirection.Ascending);
         lines.Count.ShouldBe(3);
@@ -168,7 +168,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         run.Code.ShouldBe(0);
         run.Output.ShouldContain($"shards    {LiveNode.Shards} of {LiveNode.Shards} run");
         run.Output.ShouldContain("stations  2");
-        run.Output.ShouldContain("lag       0 records of sources, 0 of shards");
+        run.Output.ShouldContain("lag       0 records in source topics, 0 in shard logs");
         ((bool)(await Json("cluster", "status"))["healthy"]!).ShouldBeTrue();
         (await Json("cluster", "show")).ShouldBeOfType<JsonArray>();
         (await Look("cluster", "tail", "--once", "--since", "1h")).Code.ShouldBe(0);
@@ -287,10 +287,10 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Theory]
-    [InlineData("--shard x: must be a whole number", "stations", "--shard", "x", "--address", "127.0.0.1:9")]
-    [InlineData("show x: must be a whole number", "config", "show", "x", "--address", "127.0.0.1:9")]
+    [InlineData("--shard x: The value must be a whole number", "stations", "--shard", "x", "--address", "127.0.0.1:9")]
+    [InlineData("show x: The value must be a whole number", "config", "show", "x", "--address", "127.0.0.1:9")]
     [InlineData("--rate much: must be a number", "demo", "--rate", "much")]
-    [InlineData("--address 8002: must be host:port, such as 127.0.0.1:8002", "shards", "--address", "8002")]
+    [InlineData("--address 8002: The value must be HOST:PORT, such as 127.0.0.1:8002", "shards", "--address", "8002")]
     public async Task Bad_arguments_are_told_in_the_words_of_the_command_line(string says, params string[] arguments)
     {
         var run = await CommandRun.RunAsync(arguments);
@@ -312,6 +312,6 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     {
         var run = await CommandRun.RunAsync([.. arguments, "--address", "127.0.0.1:9"]);
         run.Code.ShouldBe(1);
-        run.Error.ShouldContain("no node answers at http://127.0.0.1:9/");
+        run.Error.ShouldContain("Cannot connect to a node at http://127.0.0.1:9/");
     }
 }

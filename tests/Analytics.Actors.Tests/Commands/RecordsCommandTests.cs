@@ -105,8 +105,8 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         Powers(await RunAsync("records", topic, "--station", "S7", "--last", "1")).ShouldBe([207]);
         Powers(await RunAsync("records", topic, "--since", "2025-11-04T03:00:00Z", "--last", "2")).ShouldBe([298, 299]);
         var run = await RunAsync("records", topic, "--since", "1h");
-        (run.Code, run.Output, run.Error.StartsWith($"topic {topic} has no record since ", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);
-        (await RunAsync("records", topic, "--station", "S777")).Error.ShouldContain($"none of the records of {topic} is among those that were asked for");
+        (run.Code, run.Output, run.Error.StartsWith($"Topic {topic} has no records since ", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);
+        (await RunAsync("records", topic, "--station", "S777")).Error.ShouldContain($"None of the records of {topic} match the filter");
 
         static IEnumerable<int> Powers(CommandRun run) => run.Lines.Select(line => (int)JsonNode.Parse(line)!["value"]!["power"]!);
     }
@@ -147,7 +147,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"declares {unknown} already");
         var byFile = await RunAsync("config", "suggest", Path.Combine(folder.FullName, "sent.jsonl"), "--topic", unknown);
         byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("window of", StringComparison.Ordinal)]);
-        (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("holds no record to go by");
+        (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("contains no records to sample");
     }
 
     [Fact]

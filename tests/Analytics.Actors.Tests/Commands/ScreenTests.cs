@@ -53,8 +53,8 @@ public class ScreenTests
             "node   shards address      detail",
             "node-1     12 http://127.… all is well,…",
             "充电        3 -            -",
-            "left out: lag (a wider terminal, or",
-            "    --json, has them)",
+            "Hidden columns: lag (widen the terminal",
+            "    or use --json)",
         ]);
     }
 

@@ -71,7 +71,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
         File.WriteAllText(file, value, Encoding.Unicode);
         (await RunAsync("send", topic, file)).Code.ShouldBe(0, "its mark says what it is");
         File.WriteAllBytes(file, [.. "{\"stationId\":\""u8, 0xB3, 0xE4, 0xB5, 0xE7, 0xD5, 0xBE, .. "\"}"u8]);
-        (await RunAsync("send", topic, file)).Error.ShouldContain("is not UTF-8: say its --encoding, such as gbk");
+        (await RunAsync("send", topic, file)).Error.ShouldContain("is not UTF-8. Pass its --encoding, such as gbk");
         (await RunAsync("send", topic, file, "--encoding", "gbk")).Code.ShouldBe(0);
         (await ReadAsync(topic, 2)).Select(record => Encoding.UTF8.GetString(record.Value)).ShouldBe([value, value]);
         (await RunAsync("send", topic, file, "--encoding", "klingon")).Code.ShouldBe(2);
@@ -117,7 +117,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
         var run = await RunAsync("send", topic, large);
         run.Code.ShouldBe(1);
         run.Output.ShouldContain($"2 records sent to {topic}");
-        run.Error.ShouldContain($"{large}:2: not sent to {topic}: it has 17,825,794 bytes, more than the topic takes");
+        run.Error.ShouldContain($"{large}:2: Not sent to {topic}: The record has 17,825,794 bytes, which exceeds the topic's max.message.bytes");
 
         run = await RunAsync("send", topic, Write("wrong.jsonl", "{\"a\":1}\n{\"a\":"));
         run.Code.ShouldBe(2);
@@ -133,13 +133,13 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
         run.Code.ShouldBe(2);
         run.Error.ShouldContain("topic METRES does not exist at 127.0.0.1:");
         run.Error.ShouldContain("did you mean \"METERS\"?");
-        (await RunAsync("send", file)).Error.ShouldContain($"{file}:1: names no topic");
-        (await RunAsync("send", "METERS")).Error.ShouldContain("METERS: there is no such file; after a TOPIC comes a FILE, or - for standard input");
+        (await RunAsync("send", file)).Error.ShouldContain($"{file}:1: The record does not specify a topic");
+        (await RunAsync("send", "METERS")).Error.ShouldContain("File METERS was not found. After a topic, specify a file, or - for standard input");
         run = await CommandRun.RunAsync("send", "METERS", file, "--pipeline", pipeline, "--bootstrap", "127.0.0.1:9");
-        (run.Code, run.Error.Contains("no broker answers at 127.0.0.1:9: the connection is refused", StringComparison.Ordinal)).ShouldBe((1, true), run.Error);
+        (run.Code, run.Error.Contains("Cannot reach a broker at 127.0.0.1:9: the connection was refused", StringComparison.Ordinal)).ShouldBe((1, true), run.Error);
         run = await RunAsync("results", "peak_powr");
         run.Code.ShouldBe(2);
-        run.Error.ShouldContain("the pipeline has no such module (it has peak_power, idle); did you mean \"peak_power\"?");
+        run.Error.ShouldContain("is not in the pipeline. Declared modules: peak_power, idle. Did you mean \"peak_power\"?");
     }
 
     [Fact]
@@ -147,10 +147,10 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     {
         var run = await RunAsync("results", "peak_power");
         run.Code.ShouldBe(0, run.Error);
-        run.Error.ShouldContain($"no result of peak_power yet in {output}; the pipeline names no code for it");
+        run.Error.ShouldContain($"No results for peak_power in {output} yet. The pipeline specifies no code for the module.");
         run.Error.ShouldContain("analytics dead-letters list");
         run = await RunAsync("results", "idle");
-        run.Error.ShouldContain("the module is disabled in the pipeline");
+        run.Error.ShouldContain("The module is disabled in the pipeline");
 
         (await RunAsync("send", "--as", "records", Write("uploads.jsonl", $$"""
             {"topic": "{{output}}", "partition": 0, "timestamp": 1762225200000, "value": {"batch_id": "METERS:0:1", "module": "peak_power", {{Stamp}}, "stations": [{"peakKw": 72.5, "forecast": [1, 2, 3, 4.5], "station_id": "S1"}, {"peakKw": 3, "hour": null, "station_id": "S2"}], "station_count": 2, "expected_count": 4, "failed": ["S3"], "missing": ["S4"], "revision": 1} }
@@ -175,7 +175,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
         (await RunAsync("results", "peak_power", "--station", "S4")).Lines.ShouldBe(
             ["2025-11-04 03:00:01Z  METERS:0:1: 1 of 4 stations, revision 2", "  S4  peakKw 5",
                 "2025-11-04 03:00:00Z  METERS:0:1: 2 of 4 stations; missing: S4"]);
-        (await RunAsync("results", "peak_power", "--station", "S9")).Error.ShouldContain("no result of peak_power for station S9 yet");
+        (await RunAsync("results", "peak_power", "--station", "S9")).Error.ShouldContain("No results for peak_power and station S9 in");
         var lines = (await RunAsync("results", "peak_power", "--json")).Lines.Select(line => JsonNode.Parse(line)!).ToList();
         lines.Select(line => ((string)line["station"]!, (string)line["outcome"]!))
             .ShouldBe([("S5", "result"), ("S1", "result"), ("S4", "result"), ("S1", "result"), ("S2", "result"), ("S3", "failed"), ("S4", "missing")]);

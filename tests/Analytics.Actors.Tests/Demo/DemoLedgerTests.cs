@@ -215,21 +215,21 @@ public class DemoLedgerTests
 
     public static TheoryData<string, string> WrongUploads => new()
     {
-        { "stranger", "a station is not of the batch" },
-        { "twice", "a station is in an upload twice" },
-        { "miscounted", "station_count is not the number of stations" },
-        { "expects more", "expected_count is not the number of the record's stations" },
+        { "stranger", "a station does not belong to the batch" },
+        { "twice", "a station appears twice in an upload" },
+        { "miscounted", "station_count does not match the number of stations" },
+        { "expects more", "expected_count does not match the number of stations in the record" },
         { "no station_id", "an upload has a result without station_id" },
-        { "other module", "an upload names another module than its topic's" },
+        { "other module", "an upload's module does not match its topic" },
         { "no timestamp", "an upload has no timestamp" },
-        { "no failed", "an upload lacks failed or missing" },
-        { "later revision", "a revision came before the first one" },
-        { "other record", "an upload names a record that was never acknowledged" },
-        { "other topic", "a batch of a topic that does not trigger the module" },
-        { "no batch", "a batch_id names neither a record nor an origin" },
-        { "not JSON", "an upload is not JSON" },
-        { "no origin", "an output has no aa-origin" },
-        { "second one", "a second upload of one batch and revision" },
+        { "no failed", "an upload has no \"failed\" list or no \"missing\" list" },
+        { "later revision", "a later revision arrived before revision 1" },
+        { "other record", "an upload refers to a record that was never acknowledged" },
+        { "other topic", "a batch comes from a topic that does not trigger the module" },
+        { "no batch", "a batch_id identifies neither a record nor an origin" },
+        { "not JSON", "an upload is not valid JSON" },
+        { "no origin", "an output record has no aa-origin header" },
+        { "second one", "a batch revision was uploaded twice" },
     };
 
     [Theory]
@@ -311,7 +311,7 @@ public class DemoLedgerTests
     {
         var run = FlawlessRun.OfFleet();
         run.Uploads.RemoveAt(run.Uploads.Count / 2);
-        run.Report().UploadFaults.Select(fault => fault.Fault).ShouldContain("outputs are missing between two sequences");
+        run.Report().UploadFaults.Select(fault => fault.Fault).ShouldContain("the output sequence numbers have a gap");
     }
 
     [Fact]
@@ -352,7 +352,7 @@ public class DemoLedgerTests
         verdict.UploadFaults.ShouldBeEmpty();
         verdict.LatencyDetailsMs.Deadline.Count.ShouldBe(2);
         run.Ledger.UploadRead(Revision(3, late, next + 1));
-        run.Ledger.Report(run.ChecksumList).UploadFaults.ShouldHaveSingleItem().Fault.ShouldBe("a second upload of one batch and revision");
+        run.Ledger.Report(run.ChecksumList).UploadFaults.ShouldHaveSingleItem().Fault.ShouldBe("a batch revision was uploaded twice");
     }
 
     [Fact]
@@ -456,8 +456,8 @@ public class DemoLedgerTests
     {
         var report = new DemoLedger(DemoPipeline.Create(), 4).Report([]);
         report.Canary.ShouldBe("passed");
-        report.CanaryFaults.ShouldBe([new PlantedFault("one applied part is missing", true), new PlantedFault("one part was applied twice", true)]);
-        report.Checks.ShouldContain(check => check.Name == "the ledger notices planted faults" && check.Passed);
+        report.CanaryFaults.ShouldBe([new PlantedFault("a station event was lost", true), new PlantedFault("a station event was applied twice", true)]);
+        report.Checks.ShouldContain(check => check.Name == "the checker detects injected faults" && check.Passed);
     }
 
     [Fact]

@@ -36,8 +36,8 @@ public class DemoReportTests
         report.LatencySteadyMs.ShouldBe(LatencyReport.Of(latency.Steady));
         JsonDocument.Parse(report.ToJson()).RootElement.GetProperty("latency_steady_ms").EnumerateObject().Select(member => member.Name)
             .ShouldBe(["p50", "p99", "max"]);
-        report.ToText().ShouldContain("from the 10th second on: p50");
-        (report with { Seconds = 9.9 }).ToText().ShouldNotContain("10th second");
+        report.ToText().ShouldContain("after the first 10 s: p50");
+        (report with { Seconds = 9.9 }).ToText().ShouldNotContain("after the first 10 s");
     }
 
     [Fact]
@@ -46,12 +46,12 @@ public class DemoReportTests
         var run = FlawlessRun.OfFleet(stations: 10, seconds: 8);
         run.DeadLetters.RemoveAt(0);
         var text = run.Report().ToText();
-        text.ShouldContain("FAILED every dead letter is there, and no other: ");
-        text.ShouldContain("ok     every part was applied exactly once");
+        text.ShouldContain("FAILED the dead letters match the invalid records: ");
+        text.ShouldContain("ok     every station event was applied exactly once");
         text.TrimEnd().ShouldEndWith("failed");
 
         var brief = run.Report().ToText(isBrief: true);
-        brief.ShouldContain("FAILED every dead letter is there, and no other: ");
+        brief.ShouldContain("FAILED the dead letters match the invalid records: ");
         brief.TrimEnd().ShouldEndWith("failed");
         brief.Split('\n').Length.ShouldBeLessThan(24);
     }

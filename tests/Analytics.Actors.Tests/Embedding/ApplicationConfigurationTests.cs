@@ -60,7 +60,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
     {
         var problems = Read($$"""{ "Platform": { "Node": { {{Needed}}, "Shards": "none", "Shardz": 3 } } }""",
             given => given.Section = "Platform:Node").Problems.Select(problem => problem.ToString()).ToList();
-        problems.ShouldContain("configuration key Platform:Node:Shards: shards: value \"none\": must be a whole number from 1 to 4096");
+        problems.ShouldContain("configuration key Platform:Node:Shards: shards: value \"none\": must be an integer from 1 to 4096");
         problems.ShouldContain(problem =>
             problem.StartsWith("configuration key Platform:Node:Shardz: Shardz: value \"***\": unknown key", StringComparison.Ordinal));
     }
@@ -69,7 +69,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
     public void Where_something_is_missing_no_variable_is_named_that_does_not_count() =>
         Read("{}").Problems.Select(problem => problem.ToString()).ShouldBe(
         [
-            "configuration section Analytics: kafka.bootstrapServers: value \"\": must be brokers as host:port, joined by commas",
+            "configuration section Analytics: kafka.bootstrapServers: value \"\": must be a comma-separated list of brokers in the form host:port",
             "configuration section Analytics: store.path: value \"\": must be the path of a SQLite file (or set \"store.url\" for PostgreSQL)",
         ]);
 

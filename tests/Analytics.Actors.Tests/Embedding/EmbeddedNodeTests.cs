@@ -30,7 +30,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     {
         using var host = Build("127.0.0.1:9", node => node.Settings["shards"] = "none");
         var wrong = await Should.ThrowAsync<BadArgumentsException>(() => host.StartAsync());
-        wrong.Message.ShouldBe("AnalyticsOptions.Settings: shards: value \"none\": must be a whole number from 1 to 4096");
+        wrong.Message.ShouldBe("AnalyticsOptions.Settings: shards: value \"none\": must be an integer from 1 to 4096");
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         await node.Connections!.Registrar.Store.ForgetNodeAsync(node.Options.NodeId, CancellationToken.None);
         await node.Connections.DownAsync(node.Options.NodeId, "a test", CancellationToken.None);
         await log.WaitFor("BackgroundService failed");
-        log.All.ShouldContain(line => line.Contains("the node cannot go on: ", StringComparison.Ordinal));
+        log.All.ShouldContain(line => line.Contains("The node stopped because of a failure: ", StringComparison.Ordinal));
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested.ShouldBeFalse();
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status.ShouldBe(HealthStatus.Unhealthy);
         await host.StopAsync();

@@ -179,14 +179,14 @@ public sealed class AccessTests : IDisposable
 
         (await VerbAsync(ReadToken, authority.Pem, null)).ShouldBe((true, ""));
         (await VerbAsync(null, authority.Pem, certificate)).ShouldBe((true, ""));
-        (await VerbAsync(null, authority.Pem, null)).Error.ShouldContain("wants to know who asks");
-        (await VerbAsync(WrongToken, authority.Pem, null)).Error.ShouldContain("does not know this token");
-        (await VerbAsync(ReadToken, other.Pem, null)).Error.ShouldContain("no node answers");
+        (await VerbAsync(null, authority.Pem, null)).Error.ShouldContain("requires authentication");
+        (await VerbAsync(WrongToken, authority.Pem, null)).Error.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN). Use a token from");
+        (await VerbAsync(ReadToken, other.Pem, null)).Error.ShouldContain("Cannot connect to a node");
         (await VerbAsync(ReadToken, other.Pem, null)).Error.ShouldNotContain("inner exception");
         using var plain = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
         using var told = new StringWriter();
         (await new NodeClient(plain, told).GetAsync("/health", default)).ShouldBeNull();
-        told.ToString().ShouldContain($"try --address https://{node.Address}, with --ca FILE");
+        told.ToString().ShouldContain($"Try --address https://{node.Address}, and add --ca FILE");
         Should.Throw<BadArgumentsException>(() =>
             NodeClient.Connect(node.Address, "secret", null, null, null, TimeSpan.FromSeconds(1))).Message.ShouldNotContain("secret");
         Should.Throw<BadArgumentsException>(() => NodeClient.Connect(node.Address, null, key, null, null, TimeSpan.FromSeconds(1))).Message.ShouldStartWith(
@@ -238,7 +238,7 @@ public sealed class AccessTests : IDisposable
 
         await using var known = new LiveNode(options with { Access = Tokens() }, LiveNode.Meters);
         await known.Server.StartAsync(CancellationToken.None);
-        known.Log.All.ShouldContain(line => line.Contains("in the clear", StringComparison.Ordinal) == (api == "0.0.0.0"));
+        known.Log.All.ShouldContain(line => line.Contains("unencrypted", StringComparison.Ordinal) == (api == "0.0.0.0"));
     }
 
     [Fact]
@@ -267,7 +267,11 @@ public sealed class AccessTests : IDisposable
         for (var attempt = 0; attempt < 1_000; attempt++) refusals.Record(401, IPAddress.Loopback, "");
         time.Now += RejectionLog.Pause;
         refusals.Record(403, IPAddress.Loopback, "grafana");
-        log.Of("AccessRefused").ShouldBe(["AccessRefused: 401 to 127.0.0.1", "AccessRefused: 403 to 127.0.0.1 (grafana); 999 more since the last such line"]);
+        log.Of("AccessRefused").ShouldBe(
+        [
+            "AccessRefused: Returned HTTP 401 for a request from 127.0.0.1.",
+            "AccessRefused: Returned HTTP 403 for a request from 127.0.0.1 (grafana). 999 more were rejected since the last entry.",
+        ]);
     }
 
     private AccessOptions Tokens() => new()

@@ -48,7 +48,7 @@ public sealed class ClusterNodeTests : IDisposable
         }
 
         // On a machine that is very busy one may be silent for a while, and come back.
-        events.Count(happened => happened.Kind == "joined" && !happened.Detail.StartsWith("back after", StringComparison.Ordinal))
+        events.Count(happened => happened.Kind == "joined" && !happened.Detail.StartsWith("rejoined after", StringComparison.Ordinal))
             .ShouldBe(2, string.Join("; ", events));
         (await two.ScrapeAsync()).Value("data_analysis_shard_move_seconds_count", "kind", "takeover").ShouldBe(moved.Count);
         (await one.ScrapeAsync()).Value("data_analysis_shard_move_seconds_count", "kind", "release").ShouldBe(moved.Count);
@@ -56,7 +56,7 @@ public sealed class ClusterNodeTests : IDisposable
         two.Host.Leave("ann");
         two.Host.Leave("bob");
         var end = await two.Host.Ending.WaitAsync(Waiting.Timeout);
-        (end.IsFailure, end.Reason).ShouldBe((false, "told to leave by ann"));
+        (end.IsFailure, end.Reason).ShouldBe((false, "The node left the cluster at the request of ann."));
         (await two.Host.StopAsync()).ShouldBeEmpty();
         await OwnsAsync(one, LiveNode.Shards);
         kept.ShouldBeSubsetOf(await EpochsAsync(one));
@@ -123,7 +123,7 @@ public sealed class ClusterNodeTests : IDisposable
             // A shard waits for its calls for half of the stop deadline.
             clock.Offset = one.Host.Options.StopDeadline / 2;
             (await stopping).ShouldHaveSingleItem()
-                .ShouldMatch("^shard [0-3]: 1 call still ran, 0 outputs not acknowledged by the brokers; its next owner goes on with them$");
+                .ShouldMatch("^Shard [0-3] was released with 1 running call and 0 unacknowledged outputs\\. The next owner completes this work\\.$");
         }
         finally
         {
@@ -150,7 +150,7 @@ public sealed class ClusterNodeTests : IDisposable
 
         (await router.Host.Running!.Shards.Ask(core => core.Phases.Count())).ShouldBe(0);
         (await router.Host.Running!.Progress.SourcesAsync()).ShouldBeEmpty("it has no shards that read");
-        router.Host.Options.WithoutEffect.ShouldBe(["the role router"]);
+        router.Host.Options.WithoutEffect.ShouldBe(["the router role"]);
         foreach (var node in new[] { router, shards })
         {
             (await node.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("healthy");
@@ -165,7 +165,7 @@ public sealed class ClusterNodeTests : IDisposable
         // Without the role api a node answers for itself, to those who ask for that.
         var (status, refusal) = await shards.GetAsync("/api/v1/shards");
         status.ShouldBe(HttpStatusCode.NotFound);
-        refusal["error"]!.GetValue<string>().ShouldStartWith("shards does not have the role api: ask ");
+        refusal["error"]!.GetValue<string>().ShouldStartWith("Node shards does not have the \"api\" role. Send the request to ");
         (await shards.Http.GetAsync(new Uri(shards.Server.Address!, "/"))).StatusCode.ShouldBe(HttpStatusCode.NotFound);
         (await router.Http.GetAsync(new Uri(router.Server.Address!, "/"))).StatusCode.ShouldBe(HttpStatusCode.OK);
         (await router.Host.StopAsync()).ShouldBeEmpty();

@@ -201,7 +201,7 @@ public sealed class ClusterResponseTests : IDisposable
         using var answer = await node.Http.GetAsync(new Uri(node.Server.Address!, "/api/v1/stations"));
         answer.Headers.GetValues(ClusterRoutes.UnreachableHeader).ShouldBe(["node-2"]);
         (await CommandRun.AtAsync(node, "shards", "--token", ReadToken)).Error.Trim()
-            .ShouldBe("not answering: node-2; what is told of them comes from the database, or is missing", "once, though the verb asks twice");
+            .ShouldBe("No response from node-2. Their data comes from the database or is missing.", "once, though the verb asks twice");
         var lines = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["stations"]!.AsArray();
         lines.Select(line => ((string)line!["station"]!, (string)line["node"]!, line["stale"] is not null))
             .ShouldBe(ownerOf.Select(pair => (pair.Key, pair.Value, pair.Value == "node-2")));
@@ -233,7 +233,7 @@ public sealed class ClusterResponseTests : IDisposable
 
         var (status, refused) = await PostAsync(node, "/api/v1/station/resume", new JsonObject { ["id"] = station, ["by"] = "anna" });
         (status, (string)refused["error"]!).ShouldSatisfyAllConditions(told => told.status.ShouldBe(HttpStatusCode.ServiceUnavailable),
-            told => told.Item2.ShouldContain("is owned by node-2, which does not answer"));
+            told => told.Item2.ShouldContain("is owned by node-2, which is not responding"));
 
         // The verbs say it beside what they show.
         using var error = new StringWriter();
@@ -241,7 +241,7 @@ public sealed class ClusterResponseTests : IDisposable
         (await new NodeClient(http, error).GetAsync("/api/v1/shards", default)).ShouldNotBeNull();
         error.ToString().ShouldStartWith("not answering: node-2;");
         (await new NodeClient(http, error).PostAsync("/api/v1/station/resume", new JsonObject(), default)).ShouldBeNull();
-        error.ToString().ShouldContain("this needs the right to steer");
+        error.ToString().ShouldContain("This request requires the \"steer\" right");
         using var nobody = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
         (await new NodeClient(nobody, error).GetAsync("/api/v1/shards", default)).ShouldBeNull();
         error.ToString().ShouldContain("--token or ANALYTICS_TOKEN");

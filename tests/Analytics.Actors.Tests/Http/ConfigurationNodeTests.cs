@@ -59,7 +59,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         var added = await ApplyAsync(one, Text("stationId", window: 5, hasExtra: true), two);
         added.ShouldContain("topic B: added");
         added.ShouldContain("module extra: added");
-        added.ShouldContain("window 2 -> 5: windows are kept, and grow");
+        added.ShouldContain("window 2 -> 5: windows keep their data and grow");
         await platform.SendAsync("B", """{"stationId": "S1", "m": 7}""");
         await one.WaitUntilAsync("a record of the new topic is applied", async () => await AppliedAsync(one, "B") + await AppliedAsync(two, "B") == 1);
         await ComeToAsync(50);
@@ -73,14 +73,14 @@ public sealed class ConfigurationNodeTests : IDisposable
             said.ShouldContain(why);
         }
 
-        (await RunAsync(one, "plan", Text("stationId", 5, true))).Text.ShouldContain("nothing changes: version 2 says the same");
+        (await RunAsync(one, "plan", Text("stationId", 5, true))).Text.ShouldContain("No changes. The file is equivalent to version 2.");
         (one.Host.Running!.ConfigurationWatcher.RunningVersion, two.Host.Running!.ConfigurationWatcher.RunningVersion).ShouldBe((2, 2));
 
         // Other stations, from an offset on in each partition; asked of the other node.
         var rerouted = await ApplyAsync(two, Text("otherId", 5, true), one);
-        rerouted.ShouldContain("routing, from an offset on: topic A");
+        rerouted.ShouldContain("Routing rules that change at an offset: topic A");
         var froms = Enumerable.Range(0, LiveNode.Partitions).Select(partition => long.Parse(
-            rerouted.Split('\n').Single(line => line.StartsWith($"A[{partition}]: routed by version 3", StringComparison.Ordinal)).Split(' ')[^2],
+            rerouted.Split('\n').Single(line => line.StartsWith($"A[{partition}]: Version 3 applies", StringComparison.Ordinal)).Split(' ')[^1].TrimEnd('.'),
             CultureInfo.InvariantCulture)).ToArray();
         // What is granted is some seconds of the traffic that was measured, which a busy machine takes longer for.
         Volatile.Write(ref hurryTo, LiveNode.Partitions * (froms.Max() + 25));
@@ -175,9 +175,9 @@ public sealed class ConfigurationNodeTests : IDisposable
             var (code, said) = await RunAsync(node, verb, Text("stationId", 2, hasExtra: true));
             code.ShouldBe(CommandRoot.BadArguments, said);
             said.ShouldContain(
-                $"refused: module extra: results to {Extra}: Topic {Extra} is missing, and an embedded broker creates it only by its own command: "
-                    + $"topic {Extra} 4");
-            said.ShouldContain("nothing is changed: version 1 stays");
+                $"refused: module extra: output topic {Extra}: Topic {Extra} does not exist. "
+                    + $"To create it, enter \"topic {Extra} 4\" in the embedded broker's console.");
+            said.ShouldContain("Nothing was changed. Version 1 remains active.");
         }
 
         // Somebody else has applied it, to whom the topic was there.
@@ -198,7 +198,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         });
         (await platform.ReadAsync("MODULE-OUTPUT-COUNT", sent)).Count.ShouldBe(sent, "the other module's results leave");
         (await node.ReadAsync("/health"))["problems"]!.AsArray().ShouldHaveSingleItem()!.GetValue<string>()
-            .ShouldStartWith($"results of module extra wait, everything else goes on: Topic {Extra} is missing");
+            .ShouldStartWith($"Results of module extra are on hold while other processing continues: Topic {Extra} does not exist");
 
         // They go on with the topic, whatever keeps a version that came since from being taken up.
         node.OnReload = _ => throw new TopicException("Topic X is missing and cannot be created");
@@ -219,7 +219,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
         (await RunAsync(node, "plan", Text("stationId", 2, hasExtra: true))).Text.ShouldContain(
-            $"note: topic {Extra} is not there yet: it is made with 4 partitions");
+            $"note: Topic {Extra} does not exist yet and will be created with 4 partitions");
         using var admin = new TopicAdmin(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers), timeout: Waiting.Timeout);
         (await admin.GetPartitionCountAsync(Extra)).ShouldBeNull("a plan changes nothing");
         await ApplyAsync(node, Text("stationId", 2, hasExtra: true), node);

@@ -48,13 +48,13 @@ public sealed class DeadLetterCommandTests : IDisposable
         output.ShouldNotContain("\u001b");
         (code, _, var error) = await Run(first, "show", "0-9999");
         code.ShouldBe(CommandRoot.Failed);
-        error.ShouldContain("there is no dead letter 0-9999");
+        error.ShouldContain("Dead letter 0-9999 does not exist");
         (code, output, _) = await Run(first, "discard", badId, "--by", "anna");
         (code, output.Trim()).ShouldBe((CommandRoot.Done, $"1 discarded: {badId}"));
         (code, _, error) = await Run(first, "replay", badId, "3-9999", "--by", "anna");
         code.ShouldBe(CommandRoot.Failed);
         error.ShouldMatch("it was discarded at .* by anna");
-        error.ShouldContain("3-9999: there is no such letter");
+        error.ShouldContain("3-9999: The dead letter does not exist");
 
         // The pipeline is mended, for all nodes; a second one gets some of the shards.
         var mended = Pipeline("any");
@@ -69,7 +69,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         // An order for a letter of the other node's shards is passed on to it.
         (code, _, error) = await Run(second, "replay", $"{theirs[0]}-9999");
         code.ShouldBe(CommandRoot.Failed);
-        error.ShouldContain("there is no such letter");
+        error.ShouldContain("The dead letter does not exist");
 
         await first.Server.StopAsync();
         await first.Host.StopAsync();
@@ -78,7 +78,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         (code, output, error) = await Run(second, "replay", "--topic", "METERS", "--limit", "5", "--by", "bert");
         code.ShouldBe(CommandRoot.Done, error);
         output.ShouldStartWith("5 replayed: ");
-        output.ShouldContain("more letters match");
+        output.ShouldContain("More dead letters match");
         (code, output, error) = await Run(second, "replay", "--all", "--by", "bert");
         code.ShouldBe(CommandRoot.Done, error);
         output.ShouldStartWith("19 replayed: ");
@@ -116,7 +116,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         (code, output, error) = await Run(node, "replay", "--all", "--limit", $"{Letters}", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
         output.ShouldStartWith($"{Letters} replayed: ");
-        output.ShouldNotContain("more letters match");
+        output.ShouldNotContain("More dead letters match");
     }
 
     [Fact]
@@ -135,10 +135,10 @@ public sealed class DeadLetterCommandTests : IDisposable
         await Refuses("since: value \"yesterday\": must be a time such as", "list", "--since", "yesterday");
         await Refuses("such as 3-17", "list", "--after", "7");
         await Refuses("by: must be", "discard", "1-1", "--by", "");
-        await Refuses("topic: has characters", "discard", "--topic", "a\u0000");
+        await Refuses("topic: contains invalid characters", "discard", "--topic", "a\u0000");
         // These the verbs refuse before they ask.
         (await node.GetAsync("/api/v1/dead-letters?state=dead")).Body["error"]!.ToString().ShouldContain("must be open, replayed, discarded or all");
-        (await Order("""{"by":"anna"}""")).ShouldContain("say which letters");
+        (await Order("""{"by":"anna"}""")).ShouldContain("Select dead letters");
         (await Order("""{"by":"anna","ids":["1-1"],"topic":"METERS"}""")).ShouldContain("not both");
         async Task<string> Order(string body)
         {

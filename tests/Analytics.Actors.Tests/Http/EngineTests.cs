@@ -83,7 +83,7 @@ public sealed class EngineTests : IDisposable
         var raised = await engine.AnalyzeAsync(new AnalyzeRequest { Module = "m", DataJson = "{}" });
         raised.Outcome.ShouldBe(Outcome.Error);
         raised.Reason.ShouldNotBeEmpty();
-        await RefusedAsync(engine, new AnalyzeRequest { Module = "n", Station = "S1" }, StatusCode.NotFound, "the pipeline has no such module");
+        await RefusedAsync(engine, new AnalyzeRequest { Module = "n", Station = "S1" }, StatusCode.NotFound, "is not in the pipeline");
         await RefusedAsync(engine, new AnalyzeRequest { Module = "m", Station = "nobody" }, StatusCode.NotFound, "no station 'nobody'");
         foreach (var wrong in (string[])["[1]", "{", "7", """{"a": 1, "_data_quality": {"total_topics": "x"}}"""])
             await RefusedAsync(engine, new AnalyzeRequest { Module = "m", Station = "S1", DataJson = wrong }, StatusCode.InvalidArgument, "data: ");
@@ -104,7 +104,7 @@ public sealed class EngineTests : IDisposable
         var analyze = new Method<byte[], byte[]>(MethodType.Unary, "analytics.AnalyticsEngine", "Analyze", bytes, bytes);
         using var call = channel.CreateCallInvoker().AsyncUnaryCall(analyze, null, new CallOptions(), "no such message"u8.ToArray());
         var refused = await Should.ThrowAsync<RpcException>(async () => await call);
-        (refused.StatusCode, refused.Status.Detail).ShouldBe((StatusCode.InvalidArgument, "the message cannot be read as analytics_engine.proto declares it"));
+        (refused.StatusCode, refused.Status.Detail).ShouldBe((StatusCode.InvalidArgument, "The message does not match its definition in analytics_engine.proto."));
     }
 
     [Fact]

@@ -38,7 +38,7 @@ public class HungLoopTests
                 watchdog.Advance(TimeSpan.FromSeconds(1));
                 return Task.FromResult(first.Host.Ending.IsCompleted);
             });
-            (await first.Host.Ending).ShouldBe(new ShutdownReason(true, "the shards' loop has not moved for 10 s"));
+            (await first.Host.Ending).ShouldBe(new ShutdownReason(true, "The shard loop has made no progress for 10 s."));
             (await first.GetAsync("/health/live")).Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
             await second.WaitUntilAsync("the other runs all shards", async () => await ShardsAsync(second) == LiveNode.Shards);
             (await first.Host.StopAsync()).ShouldNotBeEmpty();

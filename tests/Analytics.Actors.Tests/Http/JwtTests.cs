@@ -175,7 +175,7 @@ public sealed class JwtTests : IDisposable
         (await VerbAsync($"{long_}\n")).ShouldBe((true, ""));
         var (isAnswered, told) = await VerbAsync(issuer.Token("eva", "analytics:read", ("exp", 1)));
         isAnswered.ShouldBeFalse();
-        told.ShouldContain("refuses this token: error=\"invalid_token\", error_description=\"The token expired at");
+        told.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN): error=\"invalid_token\", error_description=\"The token expired at");
     }
 
     private static async Task<AccessDecision> DecideAsync(Authorizer authorizer, string token) =>

@@ -89,8 +89,8 @@ public sealed class KeyedNodeTests : IDisposable
             await node.StartAsync();
             await node.WaitUntilAsync("the node says so",
                 async () => (await node.ReadAsync("/health"))["problems"]!.AsArray().Any(problem => problem!.GetValue<string>()
-                .StartsWith($"{LiveNode.Shards} partitions of {Meter} are not read: topic {Meter} has {LiveNode.Shards + 1} partitions, "
-                    + $"and {LiveNode.Shards} are pinned")));
+                .StartsWith($"{LiveNode.Shards} partitions of {Meter} are not being consumed: Topic {Meter} has {LiveNode.Shards + 1} partitions, "
+                    + $"but a topic keyed by station must have one partition per shard ({LiveNode.Shards})")));
             await node.WaitReadyAsync();
             (await node.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("degraded");
             await using var platform = new Platform(broker, pipeline);
@@ -98,12 +98,12 @@ public sealed class KeyedNodeTests : IDisposable
             await platform.SendAsync(Plain, Value(2));
             await node.WaitAppliedAsync(Plain, 1);
             (await node.ReadAsync("/api/v1/counters"))["parts_applied"]![Meter].ShouldBeNull();
-            (await SourcesAsync(node)).ShouldAllBe(line => line["stopped"]!.GetValue<string>().Contains("are pinned"));
+            (await SourcesAsync(node)).ShouldAllBe(line => line["stopped"]!.GetValue<string>().Contains("routing rules of this consumer group cannot change"));
             (await node.ScrapeAsync()).Families["data_analysis_partition_stopped"].Samples.Count(sample => sample.Labels["topic"] == Meter && sample.Value == 1)
                 .ShouldBe(LiveNode.Shards);
             var (status, body) = await SetAsync(node, "earliest", 0);
             status.ShouldBe(HttpStatusCode.BadRequest);
-            body["error"]!.GetValue<string>().ShouldContain("are pinned");
+            body["error"]!.GetValue<string>().ShouldContain("routing rules of this consumer group cannot change");
         }
     }
 
@@ -116,7 +116,7 @@ public sealed class KeyedNodeTests : IDisposable
         await using var node = NewNode(broker);
         await node.StartAsync();
         await node.WaitUntilAsync("the node says so",
-            async () => (await node.ReadAsync("/health"))["notes"]!.AsArray().Any(note => note!.GetValue<string>().Contains($"topic {Meter}: not there yet")));
+            async () => (await node.ReadAsync("/health"))["notes"]!.AsArray().Any(note => note!.GetValue<string>().Contains($"Topic {Meter} does not exist yet")));
         await node.WaitReadyAsync();
         broker.CreateTopic(Meter, LiveNode.Shards);
         await using var platform = new Platform(broker, pipeline);

@@ -107,7 +107,7 @@ public sealed class NodeFailureTests : IDisposable
             (await first.GetAsync("/health/ready")).Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
             var (apiStatus, api) = await first.GetAsync("/api/v1/shards");
             apiStatus.ShouldBe(HttpStatusCode.ServiceUnavailable);
-            api["error"]!.GetValue<string>().ShouldBe("the node has stopped");
+            api["error"]!.GetValue<string>().ShouldBe("The node has stopped.");
             (await first.ScrapeAsync()).Value("data_analysis_fetched_records_total", "topic", "SCHEDULE-STATION-PARAM")
                 .ShouldBe(1, "the last numbers stay readable");
         }
@@ -149,7 +149,7 @@ public sealed class NodeFailureTests : IDisposable
         status.ShouldBe(HttpStatusCode.ServiceUnavailable);
         health["status"]!.GetValue<string>().ShouldBe("unhealthy");
         health["problems"]!.AsArray().Select(problem => problem!.GetValue<string>())
-            .ShouldContain(problem => problem.Contains("the store does not work") && problem.Contains(path) && problem.Contains("moved, deleted or replaced"));
+            .ShouldContain(problem => problem.Contains("The store is failing") && problem.Contains(path) && problem.Contains("moved, deleted or replaced"));
 
         File.Move(path + ".aside", path);
         await node.WaitUntilAsync("healthy again", async () => (await node.GetAsync("/health")).Body["status"]!.GetValue<string>() == "healthy");
@@ -170,7 +170,7 @@ public sealed class NodeFailureTests : IDisposable
         await platform.SendAsync("SCHEDULE-DEVICE-PV", """{"stationId": "1", "pvId": "1", "pvPreDcPower": 5}""");
 
         await node.WaitUntilAsync("the end", () => Task.FromResult(node.Host.Failure.IsFaulted));
-        node.Host.FailureReason.ShouldNotBeNull().ShouldContain("Start the node again");
+        node.Host.FailureReason.ShouldNotBeNull().ShouldContain("Restart the node");
     }
 
     [Theory]
@@ -189,7 +189,8 @@ public sealed class NodeFailureTests : IDisposable
         await using var node = new LiveNode(options, pipeline);
 
         var failure = await Should.ThrowAsync<EndpointUnavailableException>(() => node.Server.StartAsync(CancellationToken.None));
-        failure.Message.ShouldBe($"{key}.port: value {port}: another program listens on 127.0.0.1:{port}; stop it, or name a free port (0 takes any)");
+        failure.Message.ShouldBe($"{key}.port: value {port}: another program is listening on 127.0.0.1:{port}. "
+            + "Stop that program or choose another port (0 selects a free port).");
         if (node.Server.Address is { } opened) await Should.ThrowAsync<HttpRequestException>(() => node.Http.GetAsync(opened));
     }
 

@@ -20,7 +20,7 @@ public sealed class NodeRestartTests : IDisposable
         broker.Down(1);
         await using var node = NewNode(broker);
         var starting = node.StartAsync();
-        var wanted = $"waits for Kafka at {broker.BootstrapServers}, not reachable for ";
+        var wanted = $"Waiting for Kafka at {broker.BootstrapServers}, which has been unreachable for ";
         await node.WaitUntilAsync("it says what it waits for",
             async () => Problems(await node.ReadAsync("/health")) is [var only] && only.StartsWith(wanted, StringComparison.Ordinal));
         var health = await node.ReadAsync("/health");
@@ -74,7 +74,7 @@ public sealed class NodeRestartTests : IDisposable
         (await node.ReadAsync("/api/v1/counters"))["uploads"]!.AsObject().ShouldBeEmpty();
         (await node.ReadAsync("/api/v1/counters"))["dead_letters"]!.AsObject().ShouldBeEmpty();
         var run = await CommandRun.AtAsync(node, "cluster", "status");
-        (run.Code, run.Lines[0], run.Lines[^1]).ShouldBe((0, "healthy", "- node-1: module m has no code: it answers nothing (no-code)"));
+        (run.Code, run.Lines[0], run.Lines[^1]).ShouldBe((0, "healthy", "- node-1: Module m has no code and produces no results (no-code)."));
     }
 
     [Fact]
@@ -91,8 +91,9 @@ public sealed class NodeRestartTests : IDisposable
         JsonNode health = new JsonObject();
         await node.WaitUntilAsync("both are told", async () => (health = (await node.GetAsync("/health")).Body)["notes"]!.AsArray().Count == 2);
         health["status"]!.ToString().ShouldBe("healthy");
-        health["notes"]![0]!.ToString().ShouldMatch("^module m: its last call failed for .*S[0-9]+.*; the newest: .*no model \\(NodeRestartTests.cs:[0-9]+\\); see: analytics station S[0-9]+ why$");
-        health["notes"]![1]!.ToString().ShouldMatch("^something could not be used [0-9]+ s ago: analytics dead-letters list$");
+        health["notes"]![0]!.ToString().ShouldMatch(
+            "^Module m failed in its last call for .*S[0-9]+.*\\. Latest: .*no model \\(NodeRestartTests.cs:[0-9]+\\)\\. Run: analytics station S[0-9]+ why$");
+        health["notes"]![1]!.ToString().ShouldMatch("^A dead letter was created [0-9]+ s ago\\. Run: analytics dead-letters list$");
     }
 
     private LiveNode NewNode(EmbeddedBroker broker) => new(broker, folder.FullName, LiveNode.Meters, new TestModule("m", (_, _) => ModuleResult.Nothing));

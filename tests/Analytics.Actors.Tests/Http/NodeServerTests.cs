@@ -264,7 +264,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Theory]
-    [InlineData("/no/such/page", HttpStatusCode.NotFound, "/api/v1 lists what there is")]
+    [InlineData("/no/such/page", HttpStatusCode.NotFound, "/api/v1 lists all routes")]
     [InlineData("/api/v1/nothing", HttpStatusCode.NotFound, "/api/v1/nothing")]
     [InlineData("/api/v1/station", HttpStatusCode.BadRequest, "name a station")]
     [InlineData("/api/v1/stations?limit=0", HttpStatusCode.BadRequest, "limit: value \"0\": must be a number from 1 to 10000")]
@@ -280,7 +280,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     {
         using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/shards"), new StringContent("{}"));
         answer.StatusCode.ShouldBe(HttpStatusCode.MethodNotAllowed);
-        JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["error"]!.GetValue<string>().ShouldContain("/api/v1 says what is");
+        JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["error"]!.GetValue<string>().ShouldContain("/api/v1 lists all routes");
     }
 
     [Fact]

@@ -107,7 +107,7 @@ public sealed class PositionNodeTests : IDisposable
 
         var rewound = await RunAsync("set", Meter, "--to", "earliest", "--partition", "0", "--address", node.Address);
         rewound.ShouldStartWith("Warning: if this moves the position back");
-        rewound.ShouldContain("goes on at 0");
+        rewound.ShouldContain("resumes at offset 0");
         await node.WaitAppliedAsync(Meter, 10);
         await platform.SendAsync(Meter, """{"stationId": "S0", "meterPower": 3}""");
         await node.WaitAppliedAsync(Meter, 11);
@@ -126,9 +126,9 @@ public sealed class PositionNodeTests : IDisposable
         foreach (var (body, status, says) in new[]
         {
             ("""{"topic": "NOPE", "to": "latest"}""", HttpStatusCode.BadRequest, Meter),
-            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday"}""", HttpStatusCode.BadRequest, "earliest, latest, or a time"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday"}""", HttpStatusCode.BadRequest, "earliest, latest, or a timestamp"),
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": 2}""", HttpStatusCode.BadRequest, "partitions 0 to 1"),
-            ("""{"topic": "SCHEDULE-DEVICE-METER"}""", HttpStatusCode.BadRequest, "\"to\": PLACE"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER"}""", HttpStatusCode.BadRequest, "\"to\": POSITION"),
             ("[1]", HttpStatusCode.BadRequest, "must be"),
             ("{", HttpStatusCode.BadRequest, "must be"),
         })

@@ -89,30 +89,30 @@ public sealed class ConfigImportTests : IDisposable
         var told = Import(name, name.EndsWith("py", StringComparison.Ordinal) ? $"import os\n{source}" : source, json: false);
         told.Split('\n')
             .Count(text =>
-                text == $"  line {line}: KAFKA_BROKERS comes from the environment: 'kafka1:9092,kafka2:9092' was taken, its default; set "
-                + $"KAFKA_BOOTSTRAP_SERVERS to override").ShouldBe(1, told);
-        told.ShouldNotContain("missing:");
+                text == $"  line {line}: KAFKA_BROKERS is read from the environment. Its default, 'kafka1:9092,kafka2:9092', was imported. "
+                + "Set KAFKA_BOOTSTRAP_SERVERS to override it.").ShouldBe(1, told);
+        told.ShouldNotContain("cannot start without Kafka brokers");
         Node().Kafka.BootstrapServers.ShouldBe("kafka1:9092,kafka2:9092");
     }
 
     [Theory]
     [InlineData("config.py", "KAFKA_CONFIG = {'bootstrap_servers': os.environ['B'], 'group_id': 'a'}",
-        "  line 1: B comes from the environment, and has no default here: set KAFKA_BOOTSTRAP_SERVERS where the node runs, or write it into ")]
+        "  line 1: B is read from the environment and has no default. Set KAFKA_BOOTSTRAP_SERVERS in the node's environment, or add the value to ")]
     [InlineData("config.py", "KAFKA_CONFIG = {'bootstrap_servers': os.getenv('B', '').split(','), 'group_id': 'a'}",
-        "  line 1: B comes from the environment, and has no default here: set KAFKA_BOOTSTRAP_SERVERS")]
+        "  line 1: B is read from the environment and has no default. Set KAFKA_BOOTSTRAP_SERVERS")]
     [InlineData("config.py", "KAFKA_CONFIG = {'bootstrap_servers': brokers(), 'group_id': 'a'}",
-        "needs brokers, which is not set in this file: set KAFKA_BOOTSTRAP_SERVERS")]
+        "depends on brokers, which is not defined in this file. Set KAFKA_BOOTSTRAP_SERVERS")]
     [InlineData("config.py", "KAFKA_CONFIG = {'bootstrap_servers': os.popen('brokers'), 'group_id': 'a'}",
-        "is what os.popen() returns, and nothing is executed: set KAFKA_BOOTSTRAP_SERVERS")]
+        "is the result of os.popen(), which the import does not run. Set KAFKA_BOOTSTRAP_SERVERS")]
     [InlineData("config.yaml", "kafka: {bootstrap_servers: '${B}', group_id: a}",
-        "  line 1: B comes from the environment, and has no default here: set KAFKA_BOOTSTRAP_SERVERS")]
-    [InlineData("config.yaml", "kafka: {bootstrap_servers: '{{ brokers }}', group_id: a}", "is a place that a template fills: set KAFKA_BOOTSTRAP_SERVERS")]
+        "  line 1: B is read from the environment and has no default. Set KAFKA_BOOTSTRAP_SERVERS")]
+    [InlineData("config.yaml", "kafka: {bootstrap_servers: '{{ brokers }}', group_id: a}", "contains a template placeholder. Set KAFKA_BOOTSTRAP_SERVERS")]
     public void What_is_not_known_is_not_written_and_what_to_do_is_told(string name, string source, string todo)
     {
         var told = Import(name, source.Contains("os.", StringComparison.Ordinal) ? $"import os; {source}" : source, json: false);
         told.ShouldContain("  line 1: ");
         told.ShouldContain(todo);
-        told.ShouldContain("missing: the brokers. Set KAFKA_BOOTSTRAP_SERVERS");
+        told.ShouldContain("A node cannot start without Kafka brokers. Set KAFKA_BOOTSTRAP_SERVERS");
         File.ReadAllText(NodeFile).ShouldNotContain("bootstrapServers");
         NodeConfiguration.Read(NodeFile, new Dictionary<string, string> { ["KAFKA_BOOTSTRAP_SERVERS"] = "a:9092" }, []).Problems.ShouldBeEmpty();
         ConfigurationFile.ReadPipeline(PipelineFile).Configuration!.Topics.Values.ShouldAllBe(topic => topic.Start.ToString()!.Contains('a'));
@@ -133,7 +133,7 @@ public sealed class ConfigImportTests : IDisposable
         var file = Path.Combine(folder.FullName, "config.py");
         File.WriteAllBytes(file, bytes);
         Should.Throw<BadArgumentsException>(() => ConfigImport.Run(file, NodeFile, PipelineFile, false, false, TextWriter.Null)).Message.ShouldContain(
-            "config.py: line 1, column 3: value \"\": not UTF-8; it looks like GBK: save it as UTF-8, say --encoding gbk, or run: iconv -f GBK");
+            "config.py: line 1, column 3: value \"\": the text is not UTF-8 and appears to be GBK. Save the file as UTF-8, pass --encoding gbk, or run: iconv -f GBK");
         ConfigImport.Run(file, NodeFile, PipelineFile, false, false, TextWriter.Null, "gb2312").ShouldBe(0);
         File.ReadAllText(NodeFile).ShouldContain("\"client.id\": \"站点\"");
     }
@@ -167,7 +167,7 @@ public sealed class ConfigImportTests : IDisposable
         var file = Path.Combine(folder.FullName, "config.py");
         File.WriteAllText(file, Nested);
         Should.Throw<BadArgumentsException>(() => ConfigImport.Run(file, NodeFile, PipelineFile, false, false, TextWriter.Null, environment: none)).Message
-            .ShouldBe($"{file}: there is no Python at \"python-of-nobody\": install one (3.9 or later), or name it in the node's configuration (code.pythons)");
+            .ShouldBe($"{file}: Python was not found at \"python-of-nobody\". Install Python 3.9 or later, or set code.pythons in the node configuration");
         File.WriteAllText(file = Path.ChangeExtension(file, "yaml"), "kafka: {bootstrap_servers: 'a:9092'}");
         ConfigImport.Run(file, NodeFile, PipelineFile, false, false, TextWriter.Null, environment: none).ShouldBe(0);
     }

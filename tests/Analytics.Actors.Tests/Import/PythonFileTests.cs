@@ -188,7 +188,7 @@ public class PythonFileTests
         read[0].Values.ToJsonString().Length.ShouldBeLessThan(10_000_000);
         read[1].IsUnknown("A.a").ShouldBeTrue();
         read[2].Values.ShouldBeEmpty();
-        read[3].Unparsed.ShouldHaveSingleItem().Why.ShouldContain("more of its values");
+        read[3].Unparsed.ShouldHaveSingleItem().Why.ShouldContain("the evaluation limit was reached");
     }
 
     // A is the value, or unknown.

@@ -90,9 +90,9 @@ public sealed class SavedFileTests : IDisposable
     [Fact]
     public async Task A_wrong_name_is_noticed()
     {
-        (await Trace("{}"u8.ToArray(), "--encoding", "klingon")).Error.ShouldContain("--encoding klingon: is not known; name one of utf-8, ");
-        (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳站")), "--encoding", "gbk")).Error.ShouldContain("is UTF-8 already");
-        (await Trace(Encoding.UTF8.GetBytes(Record(0, "Münster")), "--encoding", "latin1")).Error.ShouldContain("is UTF-8 already");
+        (await Trace("{}"u8.ToArray(), "--encoding", "klingon")).Error.ShouldContain("--encoding klingon: unknown encoding. Use utf-8, ");
+        (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳站")), "--encoding", "gbk")).Error.ShouldContain("the text is UTF-8, not");
+        (await Trace(Encoding.UTF8.GetBytes(Record(0, "Münster")), "--encoding", "latin1")).Error.ShouldContain("the text is UTF-8, not");
     }
 
     [Theory]
@@ -106,14 +106,14 @@ public sealed class SavedFileTests : IDisposable
             [.. Saved(first == "gbk" ? b.Replace("北京站", "S2", StringComparison.Ordinal) : a, first == "gbk" ? "utf-8" : first),
                 .. first == "gbk" ? Encoding.GetEncoding("gbk").GetBytes(a) : Saved(b, second)])).Error;
         error.ShouldContain(place);
-        error.ShouldContain(first == "gbk" ? "GBK" : "two files were joined");
+        error.ShouldContain(first == "gbk" ? "GBK" : "before you concatenate them");
     }
 
     [Fact]
     public async Task What_was_cut_off_or_is_no_text_says_so()
     {
-        (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳") + "\n{\"深")[..^1])).Error.ShouldContain("line 2, column 3: the file ends within a character");
-        (await Trace([.. "{}\n"u8, 0, 1, 2])).Error.ShouldContain("line 2, column 1: a zero byte");
+        (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳") + "\n{\"深")[..^1])).Error.ShouldContain("line 2, column 3: the file is truncated in the middle of a character");
+        (await Trace([.. "{}\n"u8, 0, 1, 2])).Error.ShouldContain("line 2, column 1: found a NUL byte");
         (await Trace(Convert.FromHexString("89504E470D0A1A0A0000000D49484452"))).Code.ShouldBe(2);
     }
 
@@ -143,9 +143,9 @@ public sealed class SavedFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("{“topic\": 1}", "records.jsonl:2: column 2: “ is a quote as word processors type it")]
-    [InlineData("{“topic”: “a “b” c”}", "records.jsonl:2: column 11: “ is a quote")]
-    [InlineData("{\"topic”: 1}", "quotes of a word processor")]
+    [InlineData("{“topic\": 1}", "records.jsonl:2: column 2: the string starts with the typographic quote “, and its end is ambiguous")]
+    [InlineData("{“topic”: “a “b” c”}", "records.jsonl:2: column 11: the string starts with the typographic quote “")]
+    [InlineData("{\"topic”: 1}", "contains typographic quotes")]
     [InlineData("{'topic': 1}", "records.jsonl:2: not JSON (column 2: ''' is an invalid start")]
     [InlineData("{\"名\": x}", "records.jsonl:2: not JSON (column 7: 'x'")]
     public async Task What_was_typed_wrong_is_told_with_its_place(string line, string message) =>
@@ -208,7 +208,7 @@ public sealed class SavedFileTests : IDisposable
     {
         Write("plain.csv", Encoding.GetEncoding("gbk").GetBytes("time,x\n2023,深圳站\n"));
         Should.Throw<BadArgumentsException>(() => new CsvTable(folder.FullName, "plain.csv")).Message.ShouldContain(
-            "line 2, column 6: not UTF-8; it looks like GBK");
+            "line 2, column 6: the text is not UTF-8 and appears to be GBK");
     }
 
     private static string Record(int offset, string station) =>

@@ -66,7 +66,7 @@ public class SuggestedTopicTests
     {
         var records = Records("MeterValues", 20, (number, atMs) => $$"""{"connectorId":1,"meterValue":[{"timestamp":"{{Utc(atMs)}}"}]}""");
         var (text, _, _) = Propose("MeterValues", [.. records.Select((record, number) => record with { Key = Encoding.UTF8.GetBytes($"CP{number % 4}") })]);
-        text.ShouldContain("not sure: no member is called a station's id, but the records' keys may: CP0, CP1, CP2");
+        text.ShouldContain("Uncertain: no field name suggests a station id, but the record keys may be station ids: CP0, CP1, CP2");
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public class SuggestedTopicTests
                 var (text, proposed, _) = Propose(records.Key, [.. records]);
                 proposals++;
                 declared.StationPaths.ShouldContain(proposed.StationPaths.Single(), $"{folder}\n{text}");
-                if (proposed.Shape != declared.Shape && !text.Contains("ot sure", StringComparison.Ordinal)) others.Add($"{folder}\n{text}");
+                if (proposed.Shape != declared.Shape && !text.Contains("ncertain", StringComparison.Ordinal)) others.Add($"{folder}\n{text}");
             }
         }
 
@@ -199,7 +199,7 @@ public class SuggestedTopicTests
     public void A_list_that_no_window_holds_is_named(string value)
     {
         var (text, _, _) = Propose("T", 20, (hour, _) => value.Replace("AT", Utc(StartMs + hour * HourMs), StringComparison.Ordinal));
-        text.ShouldMatch("// (not sure: no member names a station; if what \"depots\" lists does, that is the \"envelope\"|Rows of numbers, without chargers: )");
+        text.ShouldMatch("// (Uncertain: no field contains a station id. If the entries of \"depots\" do, set \"envelope\"|The numeric grid omits chargers\\. )");
     }
 
     [Fact]
@@ -207,9 +207,9 @@ public class SuggestedTopicTests
     {
         var (text, _, _) = Propose("T", 40, (number, _) => number % 10 == 3 ? """{"name":"x\u2028\n}"}"""
             : $$"""{"name":"x","unitNo":"U{{number % 3}}","value":{{(number % 2 == 0 ? "5" : "\"a\"")}}}""");
-        text.ShouldContain("// 36 of 40 records can be used; 4 with no-id");
-        text.ShouldContain("3 stations, in 36 of 40 items; 4 had none; not sure: no member is called a station's id");
-        text.ShouldContain("\"value\" // not sure: a number in some items, a text in others");
+        text.ShouldContain("// This declaration accepts 36 of 40 sampled records; 4 with reason no-id");
+        text.ShouldContain("3 stations. The field is present in 36 of 40 items (missing in 4). Uncertain: no field name suggests a station id");
+        text.ShouldContain("\"value\" // uncertain: a number in some items and a string in others");
     }
 
     [Fact]
@@ -217,14 +217,14 @@ public class SuggestedTopicTests
     {
         var (text, _, _) = Propose("T", 20, (hour, _) =>
             $$"""{"siteId":"S{{hour % 2}}","time":"{{Utc(StartMs + hour * HourMs)}}{{(hour % 10 == 8 ? " Uhr" : "")}}","state":"idle"}""");
-        text.ShouldContain("// 18 of 20 records can be used; 2 with bad-time");
+        text.ShouldContain("// This declaration accepts 18 of 20 sampled records; 2 with reason bad-time");
     }
 
     [Fact]
     public void Items_that_have_only_what_has_changed_are_noticed()
     {
         var (text, _, _) = Propose("T", 40, (number, _) => $$"""{"stationId":"S{{number % 4}}","soc":{{number}}{{(number % 3 == 0 ? ",\"soh\":97" : "")}}}""");
-        text.ShouldMatch("Some items lack members that the one before had|some items have only what has changed");
+        text.ShouldMatch("Some items are partial updates that contain only the changed fields");
     }
 
     [Fact]
@@ -235,12 +235,12 @@ public class SuggestedTopicTests
                 $$"""{"stationId":"S{{record}}","at":"2025-11-04 {{hour:00}}:00:00","power":{{(hour == 5 ? 65_535 : hour * 1000)}}}"""))}}]}
             """);
         (topic.Shape, topic.PeriodMs, topic.Grid!.RowSeries.Single().Source).ShouldBe((ShapeKind.Grid, HourMs, "power"), text);
-        text.ShouldContain("power 0 to 65535, W, by its size: modules that come with a node expect kW, not sure: does the largest one stand for \"no value\"?");
+        text.ShouldContain("power 0 to 65535, probably W, but the shipped modules expect kW, uncertain: the maximum may be a sentinel for \"no value\"");
     }
 
     [Theory]
-    [InlineData("{a: }", "none of 3 records holds an object; the first one: not-json")]
-    [InlineData("[5]", "none of 3 records holds an object; the first one: wrong-envelope")]
+    [InlineData("{a: }", "none of the 3 sampled records contains a JSON object. The first record was rejected: not-json")]
+    [InlineData("[5]", "none of the 3 sampled records contains a JSON object. The first record was rejected: wrong-envelope")]
     public void Where_there_is_nothing_to_go_by_the_cause_is_named(string value, string expected) =>
         Should.Throw<BadArgumentsException>(() => Propose("T", 3, (_, _) => value)).Message.ShouldContain(expected);
 

@@ -84,23 +84,23 @@ public class RecordedLinesTests
     [Fact]
     public void What_could_be_meant_both_ways_is_refused()
     {
-        Refusal("""{"topic":"meter","value":1}""").ShouldStartWith("in:1: looks like a recorded record of the topic meter, and TOPIC says T");
-        Refusal("{\"a\":1}\n{\"topic\":\"T\",\"value\":1}").ShouldStartWith("in:2: is a recorded record, and what stands before it is none");
-        Refusal("{\"topic\":\"T\",\"value\":1}\n{\"a\":1}").ShouldStartWith("in:2: has \"a\", which no recorded record has");
+        Refusal("""{"topic":"meter","value":1}""").ShouldStartWith("in:1: this line looks like a recorded record of topic meter, but TOPIC is T");
+        Refusal("{\"a\":1}\n{\"topic\":\"T\",\"value\":1}").ShouldStartWith("in:2: this line is a recorded record, but earlier lines are plain values");
+        Refusal("{\"topic\":\"T\",\"value\":1}\n{\"a\":1}").ShouldStartWith("in:2: \"a\" is not a field of a recorded record");
     }
 
     [Fact]
     public void A_mistake_is_told_with_its_line_and_what_to_do()
     {
         Refusal("{\"a\":1}\n{\"a\":NaN}")
-            .ShouldSatisfyAllConditions(message => message.ShouldStartWith("in:2: not JSON (column 6: "), message => message.ShouldContain("--as lines"));
+            .ShouldSatisfyAllConditions(message => message.ShouldStartWith("in:2: invalid JSON (column 6: "), message => message.ShouldContain("--as lines"));
         Refusal("{\"a\":1}\n{\"a\":\n").ShouldContain("in:");
         Refusal("1\n\n{\"a\":1,\n\"b\" 2}").ShouldStartWith("in:3: not JSON (line 4, column 5: ");
         Should.Throw<BadArgumentsException>(() => Read([0x22, 0xB3, 0xE4, 0x22])).Message.ShouldContain("in:1: is not UTF-8");
         Should.Throw<BadArgumentsException>(() => Read(Encoding.Unicode.GetPreamble().Concat(Encoding.Unicode.GetBytes("{}")).ToArray())).Message.ShouldContain(
             "UTF-16");
         Refusal("""{"topic":"T","raw":"?"}""").ShouldContain("base64");
-        Refusal("""{"topic":"T","value":1,"partition":-1}""").ShouldContain("\"partition\" must be a whole number");
+        Refusal("""{"topic":"T","value":1,"partition":-1}""").ShouldContain("\"partition\" must be an integer");
     }
 
     private const string Value = """{"stationId": "充电站", "power": 5}""";
@@ -142,7 +142,7 @@ public class RecordedLinesTests
         var record = Read(line).ShouldHaveSingleItem();
         record.Origin.ShouldBe("o");
         record.Headers.Select(header => (header.Name, Encoding.UTF8.GetString(header.Value!))).ShouldBe([("tenant", "a")]);
-        Refusal("""{"topic":"T","headers":["a"],"value":1}""").ShouldBe("in:1: \"headers\" must be an object, or names and values by turns");
+        Refusal("""{"topic":"T","headers":["a"],"value":1}""").ShouldBe("in:1: \"headers\" must be an object, or an array of alternating names and values");
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public class RecordedLinesTests
     public void What_of_a_console_line_is_not_certain_is_refused()
     {
         Refusal($"CreateTime:5\tk:1\t{Value}").ShouldBe($"in:1: {ConsoleLine.Uncertain}");
-        Refusal($"CreateTime:5\tk\t{Value}\nnot one").ShouldStartWith("in:2: not JSON");
+        Refusal($"CreateTime:5\tk\t{Value}\nnot one").ShouldStartWith("in:2: invalid JSON");
         Read($"Option --property is deprecated.\nCreateTime:5\tk\t{Value}").ShouldHaveSingleItem().TimestampMs.ShouldBe(5);
         Refusal("Processed a total of 3 messages").ShouldStartWith("in:1: not JSON");
     }

@@ -149,23 +149,23 @@ public class TraceFileTests
     [Theory]
     [InlineData("not json", "records.jsonl:2: not JSON")]
     [InlineData("[1]", "records.jsonl:2: not an object")]
-    [InlineData("{}", "records.jsonl:2: \"topic\" must be text")]
-    [InlineData("""{"topic":"METERS","partition":-1,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be a whole number")]
-    [InlineData("""{"topic":"METERS","partition":99999999999,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be a whole number")]
-    [InlineData("""{"topic":"METERS","partition":0,"offset":1.5,"timestamp":0,"value":1}""", "records.jsonl:2: \"offset\" must be a whole number")]
-    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":"now","value":1}""", "records.jsonl:2: \"timestamp\" must be a whole number")]
-    [InlineData("""{"advance":1763000000000000000}""", "records.jsonl:2: \"advance\" must be milliseconds")]
-    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0}""", "records.jsonl:2: a record needs \"value\" (JSON) or \"raw\" (base64)")]
-    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0,"raw":"%"}""", "records.jsonl:2: \"raw\" must be text in base64")]
-    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0,"value":1,"origin":5}""", "records.jsonl:2: \"origin\" must be text")]
-    [InlineData("""{"advance":-5}""", "records.jsonl:2: \"advance\" must be a whole number")]
-    [InlineData("""{"advance":9223372036854775807}""", "records.jsonl:2: \"advance\" must be milliseconds")]
+    [InlineData("{}", "records.jsonl:2: \"topic\" must be a string")]
+    [InlineData("""{"topic":"METERS","partition":-1,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be an integer")]
+    [InlineData("""{"topic":"METERS","partition":99999999999,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be an integer")]
+    [InlineData("""{"topic":"METERS","partition":0,"offset":1.5,"timestamp":0,"value":1}""", "records.jsonl:2: \"offset\" must be an integer")]
+    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":"now","value":1}""", "records.jsonl:2: \"timestamp\" must be an integer")]
+    [InlineData("""{"advance":1763000000000000000}""", "records.jsonl:2: \"advance\" must be at most 253402300799999 milliseconds")]
+    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0}""", "records.jsonl:2: a record needs exactly one of \"value\" (JSON) and \"raw\" (base64)")]
+    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0,"raw":"%"}""", "records.jsonl:2: \"raw\" must be a base64 string")]
+    [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0,"value":1,"origin":5}""", "records.jsonl:2: \"origin\" must be a string")]
+    [InlineData("""{"advance":-5}""", "records.jsonl:2: \"advance\" must be an integer")]
+    [InlineData("""{"advance":9223372036854775807}""", "records.jsonl:2: \"advance\" must be at most 253402300799999 milliseconds")]
     [InlineData("""{"answer":5}""", "records.jsonl:2: \"answer\" must be an object")]
-    [InlineData("""{"answer":{"module":"m"}}""", "records.jsonl:2: \"station\" must be text")]
-    [InlineData("""{"answer":{"module":"m","station":"S1"}}""", "records.jsonl:2: an answer has \"result\" or \"error\"")]
+    [InlineData("""{"answer":{"module":"m"}}""", "records.jsonl:2: \"station\" must be a string")]
+    [InlineData("""{"answer":{"module":"m","station":"S1"}}""", "records.jsonl:2: \"answer\" must contain \"result\" or \"error\"")]
     [InlineData("""{"answer":{"module":"m","station":"S1","result":[1]}}""", "records.jsonl:2: \"result\" must be an object or null")]
-    [InlineData("""{"answer":{"module":"m","station":"S1","result":{"\ud800":1}}}""", "records.jsonl:2: the module returned a text with half a surrogate pair")]
-    [InlineData("""{"answer":{"module":"m","station":"S9","result":{}}}""", "records.jsonl:2: no call of m for station S9 waits")]
+    [InlineData("""{"answer":{"module":"m","station":"S1","result":{"\ud800":1}}}""", "records.jsonl:2: the module result contains a string with an unpaired surrogate")]
+    [InlineData("""{"answer":{"module":"m","station":"S9","result":{}}}""", "records.jsonl:2: module m has no pending call for station S9")]
     public void A_bad_line_says_what_is_wrong(string line, string message)
     {
         var failure = Should.Throw<TraceInputException>(() => Run(Lines(Record(Meters, 0, 1_000, Values(1, "S1")), line), pipeline: OneModule()));
@@ -188,7 +188,7 @@ public class TraceFileTests
         const string value = """{"stationId":"S1","value":5,"capacity":5}""";
         Should.Throw<TraceInputException>(() => Run($"\n{value}")).Message.ShouldStartWith("records.jsonl:2: names no topic");
         Should.Throw<TraceInputException>(() => Run("""{"stationId":"S1"}""")).Message.ShouldContain("--topic TOPIC");
-        Should.Throw<TraceInputException>(() => Run("""{"topic":"METERS","offset":1}""")).Message.ShouldStartWith("records.jsonl:1: a record needs \"value\"");
+        Should.Throw<TraceInputException>(() => Run("""{"topic":"METERS","offset":1}""")).Message.ShouldStartWith("records.jsonl:1: a record needs exactly one of \"value\"");
         Events(Run(value, topic: Meters)).Select(line => (string?)line["topic"]).First().ShouldBe(Meters);
     }
 
