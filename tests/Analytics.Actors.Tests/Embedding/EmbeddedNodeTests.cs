@@ -48,7 +48,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         // The actor system starts beside the rest.
         await extended.Task.WaitAsync(Waiting.Timeout);
         node.Context.Modules.IsInstalled("known").ShouldBeTrue();
-        log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: stranger ", StringComparison.Ordinal));
+        log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: Module stranger ", StringComparison.Ordinal));
         // The log that the node shows to others holds nothing of the application's.
         host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Application").LogInformation("a secret of the application");
         var shown = node.Context.Log.Take(null, 1_000, LogLevel.Trace, null);

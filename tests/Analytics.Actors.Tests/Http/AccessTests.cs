@@ -102,9 +102,9 @@ public sealed class AccessTests : IDisposable
         // One sentence for each case, whatever was asked for; nothing of what was sent, nor of the node.
         refused.Distinct().ShouldBe(
         [
-            """{"error":"say who asks: Authorization: Bearer TOKEN, or a client certificate"}""",
-            """{"error":"this needs the right to steer"}""",
-            """{"error":"this needs the right to read"}""",
+            """{"error":"Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate."}""",
+            """{"error":"This request requires the \"steer\" right."}""",
+            """{"error":"This request requires the \"read\" right."}""",
         ], ignoreOrder: true);
         foreach (var secret in (string[])[ReadToken, SteerToken, ClusterToken, WrongToken, SteerToken[..^1]])
             node.Log.All.ShouldAllBe(line => !line.Contains(secret));

@@ -86,7 +86,7 @@ public sealed class ClusterNodeTests : IDisposable
 
         var end = await two.Host.Ending.WaitAsync(Waiting.Timeout);
         end.IsFailure.ShouldBeTrue();
-        end.Reason.ShouldMatch("^the node \"node-2\" was declared down by ann at ....-..-.. ..:..:..Z$");
+        end.Reason.ShouldMatch("^Node \"node-2\" was declared down by ann at ....-..-.. ..:..:..Z\\.$");
         await two.Host.StopAsync();
         await OwnsAsync(one, LiveNode.Shards);
         (await one.Host.Connections!.Registrar.Store.ReadNodesAsync(default)).Single(row => row.Entry.Node == "node-2").Entry.State.ShouldBe(NodeState.Down);
@@ -182,7 +182,7 @@ public sealed class ClusterNodeTests : IDisposable
         await using var later = NewNode(broker, "node-1");
         await later.StartAsync();
         var end = await earlier.Host.Ending.WaitAsync(Waiting.Timeout);
-        (end.IsFailure, end.Reason.Contains("another process with the node id \"node-1\"")).ShouldBe((true, true));
+        (end.IsFailure, end.Reason.Contains("Another process with the node id \"node-1\"")).ShouldBe((true, true));
         await earlier.Host.StopAsync();
         await OwnsAsync(later, LiveNode.Shards);
         later.Host.Ending.IsCompleted.ShouldBeFalse();

@@ -186,7 +186,7 @@ public sealed class ClusterResponseTests : IDisposable
             .ShouldBe([.. Enumerable.Repeat(("anna (ops)", "node-1"), 4), ("anna\u00b7{\"by\":1} (ops)", "node-1")]);
         ((string)steered[0]["detail"]!).ShouldBe($$"""POST /api/v1/station/pause {"id":"{{station}}"}: 200""");
         ((string)steered[4]["detail"]!).ShouldEndWith(": 400");
-        node.Log.Of("Steered")[0].ShouldBe($$"""Steered: anna (ops) orders POST /api/v1/station/pause {"id":"{{station}}"}""");
+        node.Log.Of("Steered")[0].ShouldBe($$"""Steered: anna (ops) requested the administrative command POST /api/v1/station/pause {"id":"{{station}}"}""");
 
         // The other node gets the name with the proven one behind it, which may be longer than what anybody may say himself.
         var by = new string('a', 200);
@@ -229,7 +229,7 @@ public sealed class ClusterResponseTests : IDisposable
         shards.Select(shard => shard.Node).Distinct().Count().ShouldBe(2);
         var health = await node.ReadAsync("/health");
         (string.Join(' ', health["problems"]!.AsArray()), (string)health["status"]!).ShouldSatisfyAllConditions(
-            told => told.Item1.ShouldContain("node node-2 does not answer"), told => told.Item2.ShouldBe("degraded"));
+            told => told.Item1.ShouldContain("Node node-2 is not responding"), told => told.Item2.ShouldBe("degraded"));
 
         var (status, refused) = await PostAsync(node, "/api/v1/station/resume", new JsonObject { ["id"] = station, ["by"] = "anna" });
         (status, (string)refused["error"]!).ShouldSatisfyAllConditions(told => told.status.ShouldBe(HttpStatusCode.ServiceUnavailable),
@@ -239,7 +239,7 @@ public sealed class ClusterResponseTests : IDisposable
         using var error = new StringWriter();
         using var http = NodeClient.Connect(node.Address, ReadToken, null, null, null, Waiting.Timeout);
         (await new NodeClient(http, error).GetAsync("/api/v1/shards", default)).ShouldNotBeNull();
-        error.ToString().ShouldStartWith("not answering: node-2;");
+        error.ToString().ShouldStartWith("No response from node-2.");
         (await new NodeClient(http, error).PostAsync("/api/v1/station/resume", new JsonObject(), default)).ShouldBeNull();
         error.ToString().ShouldContain("This request requires the \"steer\" right");
         using var nobody = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);

@@ -175,7 +175,7 @@ public sealed class ConfigurationNodeTests : IDisposable
             var (code, said) = await RunAsync(node, verb, Text("stationId", 2, hasExtra: true));
             code.ShouldBe(CommandRoot.BadArguments, said);
             said.ShouldContain(
-                $"refused: module extra: output topic {Extra}: Topic {Extra} does not exist. "
+                $"Rejected: module extra: output topic {Extra}: Topic {Extra} does not exist. "
                     + $"To create it, enter \"topic {Extra} 4\" in the embedded broker's console.");
             said.ShouldContain("Nothing was changed. Version 1 remains active.");
         }
@@ -219,7 +219,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
         (await RunAsync(node, "plan", Text("stationId", 2, hasExtra: true))).Text.ShouldContain(
-            $"note: Topic {Extra} does not exist yet and will be created with 4 partitions");
+            $"Warning: Topic {Extra} does not exist yet and will be created with 4 partitions");
         using var admin = new TopicAdmin(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers), timeout: Waiting.Timeout);
         (await admin.GetPartitionCountAsync(Extra)).ShouldBeNull("a plan changes nothing");
         await ApplyAsync(node, Text("stationId", 2, hasExtra: true), node);

@@ -53,7 +53,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         (code, output.Trim()).ShouldBe((CommandRoot.Done, $"1 discarded: {badId}"));
         (code, _, error) = await Run(first, "replay", badId, "3-9999", "--by", "anna");
         code.ShouldBe(CommandRoot.Failed);
-        error.ShouldMatch("it was discarded at .* by anna");
+        error.ShouldMatch("was already discarded at .* by anna");
         error.ShouldContain("3-9999: The dead letter does not exist");
 
         // The pipeline is mended, for all nodes; a second one gets some of the shards.
@@ -139,7 +139,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         // These the verbs refuse before they ask.
         (await node.GetAsync("/api/v1/dead-letters?state=dead")).Body["error"]!.ToString().ShouldContain("must be open, replayed, discarded or all");
         (await Order("""{"by":"anna"}""")).ShouldContain("Select dead letters");
-        (await Order("""{"by":"anna","ids":["1-1"],"topic":"METERS"}""")).ShouldContain("not both");
+        (await Order("""{"by":"anna","ids":["1-1"],"topic":"METERS"}""")).ShouldContain("ids: cannot be combined with a filter");
         async Task<string> Order(string body)
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");

@@ -98,7 +98,7 @@ public sealed class EngineTests : IDisposable
         await node.StartAsync();
         using var channel = GrpcChannel.ForAddress(node.Server.GrpcAddress!);
         await RefusedAsync(new AnalyticsEngine.AnalyticsEngineClient(channel), new AnalyzeRequest { Module = "m", DataJson = new string(' ', 200_000) },
-            StatusCode.ResourceExhausted, "maxRecordBytes, 100,000 bytes");
+            StatusCode.ResourceExhausted, "maxRecordBytes (100,000 bytes)");
 
         var bytes = Marshallers.Create(value => value, value => value);
         var analyze = new Method<byte[], byte[]>(MethodType.Unary, "analytics.AnalyticsEngine", "Analyze", bytes, bytes);

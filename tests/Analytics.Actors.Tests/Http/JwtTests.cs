@@ -50,7 +50,7 @@ public sealed class JwtTests : IDisposable
             (looked.StatusCode, ordered.StatusCode).ShouldBe(expected);
         }
 
-        node.Log.Of("Steered").ShouldContain(line => line.StartsWith("Steered: eva orders POST /api/v1/positions", StringComparison.Ordinal));
+        node.Log.Of("Steered").ShouldContain(line => line.StartsWith("Steered: eva requested the administrative command POST /api/v1/positions", StringComparison.Ordinal));
         using var nobody = await SendAsync(node, "GET", "/api/v1", null);
         (nobody.StatusCode, nobody.Headers.WwwAuthenticate.ToString()).ShouldBe((HttpStatusCode.Unauthorized, "Bearer"));
         node.Log.All.ShouldAllBe(line => callers.All(caller => !line.Contains(caller.Token, StringComparison.Ordinal)));
@@ -111,7 +111,8 @@ public sealed class JwtTests : IDisposable
                 challenge.Scheme.ShouldBe("Bearer");
                 challenge.Parameter!.ShouldStartWith("error=\"invalid_token\"", customMessage: name);
                 challenge.Parameter!.ShouldContain(told, customMessage: name);
-                (await answer.Content.ReadAsStringAsync()).ShouldBe("""{"error":"say who asks: Authorization: Bearer TOKEN, or a client certificate"}""");
+                (await answer.Content.ReadAsStringAsync()).ShouldBe(
+                """{"error":"Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate."}""");
             }
 
             node.Log.Of("AccessRefused").Count.ShouldBeInRange(1, 5, "nobody may fill the log");

@@ -98,12 +98,12 @@ public sealed class KeyedNodeTests : IDisposable
             await platform.SendAsync(Plain, Value(2));
             await node.WaitAppliedAsync(Plain, 1);
             (await node.ReadAsync("/api/v1/counters"))["parts_applied"]![Meter].ShouldBeNull();
-            (await SourcesAsync(node)).ShouldAllBe(line => line["stopped"]!.GetValue<string>().Contains("routing rules of this consumer group cannot change"));
+            (await SourcesAsync(node)).ShouldAllBe(line => line["stopped"]!.GetValue<string>().Contains("must have one partition per shard"));
             (await node.ScrapeAsync()).Families["data_analysis_partition_stopped"].Samples.Count(sample => sample.Labels["topic"] == Meter && sample.Value == 1)
                 .ShouldBe(LiveNode.Shards);
             var (status, body) = await SetAsync(node, "earliest", 0);
             status.ShouldBe(HttpStatusCode.BadRequest);
-            body["error"]!.GetValue<string>().ShouldContain("routing rules of this consumer group cannot change");
+            body["error"]!.GetValue<string>().ShouldContain("must have one partition per shard");
         }
     }
 

@@ -53,8 +53,8 @@ public sealed class NodeRestartTests : IDisposable
         await using var node = NewNode(broker);
         await node.StartAsync();
         await node.WaitUntilAsync("partitions of that broker are missed",
-            async () => Problems((await node.GetAsync("/health")).Body).Any(problem => problem.Contains("does not answer", StringComparison.Ordinal)));
-        Problems((await node.GetAsync("/health")).Body).Count(problem => problem.Contains("does not answer", StringComparison.Ordinal)).ShouldBe(1);
+            async () => Problems((await node.GetAsync("/health")).Body).Any(problem => problem.Contains("is not responding", StringComparison.Ordinal)));
+        Problems((await node.GetAsync("/health")).Body).Count(problem => problem.Contains("is not responding", StringComparison.Ordinal)).ShouldBe(1);
         broker.Up(2);
         await node.WaitUntilAsync("healthy", async () => (await node.GetAsync("/health")).Body["status"]!.ToString() == "healthy");
     }

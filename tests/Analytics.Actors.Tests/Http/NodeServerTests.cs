@@ -22,7 +22,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
         foreach (var path in new[] { "/api/v1/shards", "/api/v1/stations/x", "/api/v1/sources" })
         {
             fixture.BeforeStart[path].Status.ShouldBe(HttpStatusCode.ServiceUnavailable, path);
-            fixture.BeforeStart[path].Body["error"]!.GetValue<string>().ShouldBe("the node is starting", path);
+            fixture.BeforeStart[path].Body["error"]!.GetValue<string>().ShouldBe("The node is starting. Try again shortly.", path);
         }
 
         fixture.BeforeStart["/metrics"].Body.GetValue<int>().ShouldBeGreaterThan(10);

@@ -127,7 +127,7 @@ public sealed class PositionNodeTests : IDisposable
         {
             ("""{"topic": "NOPE", "to": "latest"}""", HttpStatusCode.BadRequest, Meter),
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday"}""", HttpStatusCode.BadRequest, "earliest, latest, or a timestamp"),
-            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": 2}""", HttpStatusCode.BadRequest, "partitions 0 to 1"),
+            ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "latest", "partition": 2}""", HttpStatusCode.BadRequest, "partitions are 0 to 1"),
             ("""{"topic": "SCHEDULE-DEVICE-METER"}""", HttpStatusCode.BadRequest, "\"to\": POSITION"),
             ("[1]", HttpStatusCode.BadRequest, "must be"),
             ("{", HttpStatusCode.BadRequest, "must be"),

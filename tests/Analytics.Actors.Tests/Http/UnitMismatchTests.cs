@@ -28,6 +28,6 @@ public sealed class UnitMismatchTests : IDisposable
         await platform.SendAsync("SCHEDULE-STATION-REALTIME-DATA",
             $$$"""{"realTimeData": [{"stationId": "S1", "sendTime": "{{{time}}}", "gunPower": {"gunNo": ["1"], "outputPowerPerGunAvg": [50000]}}]}""");
         await node.WaitUntilAsync("the node says so", async () => (await node.ReadAsync("/health"))["notes"]!.AsArray()
-            .Any(note => note!.GetValue<string>().Contains("looks like W instead of kW") && note.GetValue<string>().Contains("50000 where its gridCapacity is 630")));
+            .Any(note => note!.GetValue<string>().Contains("looks like W instead of kW") && note.GetValue<string>().Contains("50000, but gridCapacity is 630")));
     }
 }

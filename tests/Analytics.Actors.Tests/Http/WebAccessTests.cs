@@ -83,7 +83,7 @@ public sealed class WebAccessTests : IDisposable
                 answers.Add((int)answer.StatusCode);
                 if (answer.StatusCode != HttpStatusCode.TooManyRequests) continue;
                 answer.Headers.RetryAfter!.Delta!.Value.TotalSeconds.ShouldBeInRange(1, 1_000);
-                (await answer.Content.ReadAsStringAsync()).ShouldBe("""{"error":"too many requests: 0.001 a second are allowed"}""");
+                (await answer.Content.ReadAsStringAsync()).ShouldBe("""{"error":"Too many requests. The limit is 0.001 per second."}""");
             }
 
             return answers;

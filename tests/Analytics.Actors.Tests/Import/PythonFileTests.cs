@@ -125,7 +125,7 @@ public class PythonFileTests
             ("def f():\n  K['g'] = 2", "f()"),
             ("def f(c):\n  c['g'] = 2\nf(K)", "f()"),
             ("from .local import *", ".local"),
-            ("change(K)", "a function"),
+            ("change(K)", "an unknown function"),
             ("from tools import change\nchange(K)", "tools.change()"),
         ];
         foreach (var ((source, by), read) in cases.Zip(await ReadAsync(cases.Select(one => $"K = {{'g': 1}}\n{one.Source}"))))

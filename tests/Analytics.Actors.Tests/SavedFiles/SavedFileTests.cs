@@ -146,15 +146,15 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("{“topic\": 1}", "records.jsonl:2: column 2: the string starts with the typographic quote “, and its end is ambiguous")]
     [InlineData("{“topic”: “a “b” c”}", "records.jsonl:2: column 11: the string starts with the typographic quote “")]
     [InlineData("{\"topic”: 1}", "contains typographic quotes")]
-    [InlineData("{'topic': 1}", "records.jsonl:2: not JSON (column 2: ''' is an invalid start")]
-    [InlineData("{\"名\": x}", "records.jsonl:2: not JSON (column 7: 'x'")]
+    [InlineData("{'topic': 1}", "records.jsonl:2: invalid JSON (column 2: ''' is an invalid start")]
+    [InlineData("{\"名\": x}", "records.jsonl:2: invalid JSON (column 7: 'x'")]
     public async Task What_was_typed_wrong_is_told_with_its_place(string line, string message) =>
         (await Trace(Encoding.UTF8.GetBytes($"{Record(0, "A")}\n{line}\n"))).Error.ShouldContain(message);
 
     [Fact]
     public async Task A_record_without_an_end_is_named_by_its_first_line() =>
         (await Trace(Encoding.UTF8.GetBytes($"{Record(0, "A")}\n{Record(1, "B")[..^1]}\n{Record(2, "C")}\n"))).Error.ShouldContain(
-            "records.jsonl:2: not JSON (line 3, column 1: '{' is invalid after a value");
+            "records.jsonl:2: invalid JSON (line 3, column 1: '{' is invalid after a value");
 
     [Theory]
     [InlineData("{ “topics”： { “T”： {} }， “modules”: { “m”: { “topics”: [“T”], }, }, }")]
@@ -208,7 +208,7 @@ public sealed class SavedFileTests : IDisposable
     {
         Write("plain.csv", Encoding.GetEncoding("gbk").GetBytes("time,x\n2023,深圳站\n"));
         Should.Throw<BadArgumentsException>(() => new CsvTable(folder.FullName, "plain.csv")).Message.ShouldContain(
-            "line 2, column 6: the text is not UTF-8 and appears to be GBK");
+            "(line 2, column 6). Save the file as UTF-8. Cause: the text is not UTF-8 and appears to be GBK");
     }
 
     private static string Record(int offset, string station) =>

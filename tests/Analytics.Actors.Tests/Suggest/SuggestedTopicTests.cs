@@ -149,7 +149,7 @@ public class SuggestedTopicTests
         (topic.StationPaths.Single(), topic.TimeField, topic.Shape).ShouldBe(("stationId", "at", ShapeKind.Fields), text);
         topic.Fields.Select(field => (field.Source, field.Type)).ShouldBe(
             [("power", FieldType.Number), ("at", FieldType.Time), ("on", FieldType.Any)], ignoreOrder: true, text);
-        text.ShouldContain("4 stations, in all 40 items");
+        text.ShouldContain("4 stations. The field is present in all 40 items");
     }
 
     /// <summary>Records from the field, beside topics that somebody has declared by hand.</summary>

@@ -95,12 +95,12 @@ public class RecordedLinesTests
         Refusal("{\"a\":1}\n{\"a\":NaN}")
             .ShouldSatisfyAllConditions(message => message.ShouldStartWith("in:2: invalid JSON (column 6: "), message => message.ShouldContain("--as lines"));
         Refusal("{\"a\":1}\n{\"a\":\n").ShouldContain("in:");
-        Refusal("1\n\n{\"a\":1,\n\"b\" 2}").ShouldStartWith("in:3: not JSON (line 4, column 5: ");
-        Should.Throw<BadArgumentsException>(() => Read([0x22, 0xB3, 0xE4, 0x22])).Message.ShouldContain("in:1: is not UTF-8");
+        Refusal("1\n\n{\"a\":1,\n\"b\" 2}").ShouldStartWith("in:3: invalid JSON (line 4, column 5: ");
+        Should.Throw<BadArgumentsException>(() => Read([0x22, 0xB3, 0xE4, 0x22])).Message.ShouldContain("in:1: the text is not UTF-8");
         Should.Throw<BadArgumentsException>(() => Read(Encoding.Unicode.GetPreamble().Concat(Encoding.Unicode.GetBytes("{}")).ToArray())).Message.ShouldContain(
             "UTF-16");
         Refusal("""{"topic":"T","raw":"?"}""").ShouldContain("base64");
-        Refusal("""{"topic":"T","value":1,"partition":-1}""").ShouldContain("\"partition\" must be an integer");
+        Refusal("""{"topic":"T","value":1,"partition":-1}""").ShouldContain("\"partition\" must be a non-negative integer");
     }
 
     private const string Value = """{"stationId": "充电站", "power": 5}""";
@@ -159,7 +159,7 @@ public class RecordedLinesTests
         Refusal($"CreateTime:5\tk:1\t{Value}").ShouldBe($"in:1: {ConsoleLine.Uncertain}");
         Refusal($"CreateTime:5\tk\t{Value}\nnot one").ShouldStartWith("in:2: invalid JSON");
         Read($"Option --property is deprecated.\nCreateTime:5\tk\t{Value}").ShouldHaveSingleItem().TimestampMs.ShouldBe(5);
-        Refusal("Processed a total of 3 messages").ShouldStartWith("in:1: not JSON");
+        Refusal("Processed a total of 3 messages").ShouldStartWith("in:1: invalid JSON");
     }
 
     [Fact]

@@ -147,18 +147,18 @@ public class TraceFileTests
     }
 
     [Theory]
-    [InlineData("not json", "records.jsonl:2: not JSON")]
-    [InlineData("[1]", "records.jsonl:2: not an object")]
+    [InlineData("not json", "records.jsonl:2: invalid JSON")]
+    [InlineData("[1]", "records.jsonl:2: expected a JSON object")]
     [InlineData("{}", "records.jsonl:2: \"topic\" must be a string")]
-    [InlineData("""{"topic":"METERS","partition":-1,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be an integer")]
-    [InlineData("""{"topic":"METERS","partition":99999999999,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be an integer")]
-    [InlineData("""{"topic":"METERS","partition":0,"offset":1.5,"timestamp":0,"value":1}""", "records.jsonl:2: \"offset\" must be an integer")]
+    [InlineData("""{"topic":"METERS","partition":-1,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be a non-negative integer")]
+    [InlineData("""{"topic":"METERS","partition":99999999999,"offset":0,"timestamp":0,"value":1}""", "records.jsonl:2: \"partition\" must be a non-negative integer")]
+    [InlineData("""{"topic":"METERS","partition":0,"offset":1.5,"timestamp":0,"value":1}""", "records.jsonl:2: \"offset\" must be a non-negative integer")]
     [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":"now","value":1}""", "records.jsonl:2: \"timestamp\" must be an integer")]
     [InlineData("""{"advance":1763000000000000000}""", "records.jsonl:2: \"advance\" must be at most 253402300799999 milliseconds")]
     [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0}""", "records.jsonl:2: a record needs exactly one of \"value\" (JSON) and \"raw\" (base64)")]
     [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0,"raw":"%"}""", "records.jsonl:2: \"raw\" must be a base64 string")]
     [InlineData("""{"topic":"METERS","partition":0,"offset":1,"timestamp":0,"value":1,"origin":5}""", "records.jsonl:2: \"origin\" must be a string")]
-    [InlineData("""{"advance":-5}""", "records.jsonl:2: \"advance\" must be an integer")]
+    [InlineData("""{"advance":-5}""", "records.jsonl:2: \"advance\" must be a non-negative integer")]
     [InlineData("""{"advance":9223372036854775807}""", "records.jsonl:2: \"advance\" must be at most 253402300799999 milliseconds")]
     [InlineData("""{"answer":5}""", "records.jsonl:2: \"answer\" must be an object")]
     [InlineData("""{"answer":{"module":"m"}}""", "records.jsonl:2: \"station\" must be a string")]
@@ -186,7 +186,7 @@ public class TraceFileTests
     public void Where_no_topic_fits_without_doubt_it_has_to_be_named()
     {
         const string value = """{"stationId":"S1","value":5,"capacity":5}""";
-        Should.Throw<TraceInputException>(() => Run($"\n{value}")).Message.ShouldStartWith("records.jsonl:2: names no topic");
+        Should.Throw<TraceInputException>(() => Run($"\n{value}")).Message.ShouldStartWith("records.jsonl:2: the record has no topic");
         Should.Throw<TraceInputException>(() => Run("""{"stationId":"S1"}""")).Message.ShouldContain("--topic TOPIC");
         Should.Throw<TraceInputException>(() => Run("""{"topic":"METERS","offset":1}""")).Message.ShouldStartWith("records.jsonl:1: a record needs exactly one of \"value\"");
         Events(Run(value, topic: Meters)).Select(line => (string?)line["topic"]).First().ShouldBe(Meters);
