@@ -244,7 +244,7 @@ public sealed class ClusterResponseTests : IDisposable
         error.ToString().ShouldContain("This request requires the \"steer\" right");
         using var nobody = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
         (await new NodeClient(nobody, error).GetAsync("/api/v1/shards", default)).ShouldBeNull();
-        error.ToString().ShouldContain("--token or ANALYTICS_TOKEN");
+        error.ToString().ShouldContain("requires authentication. Use --token, ANALYTICS_TOKEN or --certificate");
     }
 
     private static async Task<IReadOnlyList<(int Shard, string? Node, string Phase)>> PhasesAsync(LiveNode node, string query) =>
