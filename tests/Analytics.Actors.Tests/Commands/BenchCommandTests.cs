@@ -164,10 +164,10 @@ public sealed class BenchCommandTests
         }
 
         log.Difference([Applied(0, 2)]).ShouldBeEmpty();
-        log.Difference([Applied(0)]).ShouldContain("1 records instead of 2");
-        log.Difference([Applied(0, 2, 2)]).ShouldContain("3 records instead of 2");
+        log.Difference([Applied(0)]).ShouldContain("1 records were applied and 2 were expected");
+        log.Difference([Applied(0, 2, 2)]).ShouldContain("3 records were applied and 2 were expected");
         log.Difference([Applied(0, 1)]).ShouldContain("not applied exactly once");
-        log.Difference([]).ShouldContain("0 records instead of 2");
+        log.Difference([]).ShouldContain("0 records were applied and 2 were expected");
     }
 
     [Fact]

@@ -45,7 +45,7 @@ public sealed class MemberCommandTests : IDisposable
         run.Lines.ShouldContain(line => line.Contains("  takenOver  ", StringComparison.Ordinal) && line.Contains("  shard ", StringComparison.Ordinal)
             && line.Contains("ms", StringComparison.Ordinal));
         run = await CommandRun.AtAsync(first, "cluster", "leave", "node-2");
-        (run.Code, run.Error.Trim()).ShouldBe((1, "node-2 is left already"));
+        (run.Code, run.Error.Trim()).ShouldBe((1, "Node node-2 is already in the state \"left\"."));
         await first.WaitUntilAsync("all shards on the first",
             async () => (await first.ReadAsync("/api/v1/shards")).AsArray().Count(shard => (string)shard!["phase"]! == "running") == LiveNode.Shards);
         run = await CommandRun.AtAsync(first, "cluster", "status");

@@ -60,13 +60,13 @@ public sealed class ModuleCommandTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(folder, "modules", "bad.py"), "import nothing_like_it\n");
         tried = await CommandRun.RunAsync("modules", "try", "bad", "--pipeline", pipeline, "--records", Path.Combine(folder, "records.jsonl"));
         tried.Code.ShouldBe(2);
-        tried.Error.ShouldContain("bad cannot be loaded: ModuleNotFoundError: No module named 'nothing_like_it' (bad.py:1, in <module>); /");
+        tried.Error.ShouldContain("Cannot load module bad: ModuleNotFoundError: No module named 'nothing_like_it' (bad.py:1, in <module>); install the package for /");
         tried.Error.ShouldContain("the node's code.pythons");
         using var error = new StringWriter();
         ConfigCheck.Run(pipeline, null, false, TextWriter.Null, error).ShouldBe(2);
         error.ToString().Trim()
             .ShouldStartWith($"{pipeline}: modules.bad.code: value \"python:bad:bad\": ModuleNotFoundError: No module named 'nothing_like_it' (bad.py:1, in "
-                + $"<module>); /");
+                + $"<module>); install the package for /");
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class ModuleCommandTests : IDisposable
         await File.WriteAllTextAsync(pipeline, declared.Replace("\"mine\": {", "\"mine\": { \"callTimeout\": \"200ms\",", StringComparison.Ordinal));
         await File.WriteAllTextAsync(code, "import time\ndef mine(station_id, module_input):\n    time.sleep(60)\n");
         tried = await CommandRun.RunAsync(words);
-        (tried.Code, tried.Error.Contains("did not return within 200 ms", StringComparison.Ordinal)).ShouldBe((1, true), tried.Error);
+        (tried.Code, tried.Error.Contains("timed out after 200 ms", StringComparison.Ordinal)).ShouldBe((1, true), tried.Error);
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class ProjectFolderTests : IDisposable
             .ShouldBe(
         [
             "cluster-config/development.json", "cluster-config/modules/peak_power.py", "cluster-config/modules/test_peak_power.py",
-            "cluster-config/pipeline.json",
+            "cluster-config/node.schema.json", "cluster-config/pipeline.json", "cluster-config/pipeline.schema.json",
         ]);
         PipelineFiles.Valid(await File.ReadAllTextAsync(Path.Combine(folder, "cluster-config", "pipeline.json"))).Modules.ContainsKey("peak_power")
             .ShouldBeTrue();

@@ -146,7 +146,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     {
         var run = await Look("log", "tail", "--lines", "1000");
         run.Code.ShouldBe(0, run.Error);
-        run.Output.ShouldMatch(@"\d\d\.\d\d\dZ  INFO      node-1        NodeStarted: node-1 of live");
+        run.Output.ShouldMatch(@"\d\d\.\d\d\dZ  INFO      node-1        NodeStarted: Node node-1 of group live");
         run.Output.ShouldContain("DeadLetter: SCHEDULE-STATION-PARAM[1]");
         (await Look("log", "tail", "--level", "critical")).Output.Trim().ShouldBeEmpty();
         run = await Look("log", "tail", "--level", "INFO", "--lines", "1000");
@@ -220,18 +220,18 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
 
             nodes     3 running, 1 vanished
             members   2 up; leader d, oldest d
-            shards    3 of 4 run
+            shards    3 of 4 running
             stations  9
-            lag       5 records of sources, 1 of shards
-            owed      8,002 calls of modules, the oldest for 12m00s; done in 3m00s at the pace of the last minute
+            lag       5 records in source topics, 1 in shard logs
+            pending   8,002 module calls, the oldest waiting for 12m00s; done in 3m00s at the rate of the last minute
             calls     1 stuck
             store     running
 
-            - b: not heard of for 1m15s; see that it runs and reaches its database, or, if it is not to come back: analytics cluster down b
-            - c: other nodes do not reach it at c:8002
+            - b: No heartbeat for 1m15s. Check that the node is running and can reach its database. If it will not return, run "analytics cluster down b".
+            - c: Other nodes cannot reach this node at c:8002.
             - a: a call of m for station S1 has not returned for 31 s
             - e: unreachable
-            - shard 2: run by no node that answers
+            - Not running on any reachable node: shard 2.
             """);
         status["shards_without_owner"]!.ToJsonString().ShouldBe("[2]");
     }
@@ -289,7 +289,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [Theory]
     [InlineData("--shard x: The value must be a whole number", "stations", "--shard", "x", "--address", "127.0.0.1:9")]
     [InlineData("show x: The value must be a whole number", "config", "show", "x", "--address", "127.0.0.1:9")]
-    [InlineData("--rate much: must be a number", "demo", "--rate", "much")]
+    [InlineData("--rate much: The value must be a number", "demo", "--rate", "much")]
     [InlineData("--address 8002: The value must be HOST:PORT, such as 127.0.0.1:8002", "shards", "--address", "8002")]
     public async Task Bad_arguments_are_told_in_the_words_of_the_command_line(string says, params string[] arguments)
     {

@@ -137,14 +137,14 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
             """);
         var run = await RunAsync("config", "suggest", unknown, "--write", file);
         run.Code.ShouldBe(0, run.Error);
-        run.Output.ShouldContain("// 5 stations, in all 50 items");
+        run.Output.ShouldContain("// 5 stations. The field is present in all 50 items");
         run.Lines.Count(line => line.StartsWith("window of station S", StringComparison.Ordinal)).ShouldBe(3);
         run.Output.ShouldContain($"analytics config plan {file}");
         (await File.ReadAllTextAsync(file)).ShouldContain("// mine");
         var topics = Analytics.Actors.Tests.Pipeline.PipelineFiles.Valid(await File.ReadAllTextAsync(file)).Topics;
         topics.Keys.Order().ShouldBe(["A", unknown]);
         topics[unknown].StationPaths.ShouldBe(["siteId"]);
-        (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"declares {unknown} already");
+        (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"already declares topic {unknown}");
         var byFile = await RunAsync("config", "suggest", Path.Combine(folder.FullName, "sent.jsonl"), "--topic", unknown);
         byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("window of", StringComparison.Ordinal)]);
         (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("contains no records to sample");
@@ -159,8 +159,8 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         run.Code.ShouldBe(2);
         run.Error.ShouldContain("topic OTHR does not exist at 127.0.0.1:");
         run.Error.ShouldContain("did you mean \"OTHER\"?");
-        (await RunAsync("records", topic, "--since", "yesterday")).Error.ShouldContain("--since yesterday: must be a time such as");
-        (await RunAsync("records", topic, "--last", "0")).Error.ShouldContain("--last 0: must be 1 to 100000");
+        (await RunAsync("records", topic, "--since", "yesterday")).Error.ShouldContain("--since yesterday: The value must be a timestamp such as");
+        (await RunAsync("records", topic, "--last", "0")).Error.ShouldContain("--last 0: The value must be between 1 and 100000");
     }
 
     private string Write(string name, string text)

@@ -69,7 +69,7 @@ public class ScreenTests
         string[] columns = [">shard", "node", "phase", ">epoch", ">lag"];
         string[][] rows = [["0", "node-1", "running", "1", "7"], ["1", "node-1", "running", "1", "12"]];
         Tables.Render(columns, rows, 20).Split('\n')
-            .ShouldBe(["shard  lag", "    0    7", "    1   12", "all: node node-1,", "    phase running,", "    epoch 1"]);
+            .ShouldBe(["shard  lag", "    0    7", "    1   12", "All rows: node", "    node-1, phase", "    running, epoch 1"]);
         Tables.Render(columns, rows, 34).Split('\n')[0].ShouldBe("shard  node    phase    epoch  lag");
         Tables.Render(columns, rows[..1], 33).Split('\n')[0].ShouldBe("shard node   phase   epoch lag", "a single row has nothing in common with others");
     }

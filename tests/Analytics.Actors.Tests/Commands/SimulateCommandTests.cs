@@ -23,8 +23,8 @@ public sealed class SimulateCommandTests(BrokerFixture fixture) : IClassFixture<
 
     [Theory]
     [InlineData("--bootstrap nowhere: The value must be one or more HOST:PORT", "--bootstrap", "nowhere")]
-    [InlineData("--stations 0: must be", "--bootstrap", "127.0.0.1:1", "--stations", "0")]
-    [InlineData("--duration 5: must be", "--bootstrap", "127.0.0.1:1", "--duration", "5")]
+    [InlineData("--stations 0: The value must be", "--bootstrap", "127.0.0.1:1", "--stations", "0")]
+    [InlineData("--duration 5: The value must be", "--bootstrap", "127.0.0.1:1", "--duration", "5")]
     public async Task Wrong_arguments_are_refused(string message, params string[] arguments)
     {
         var run = await CommandRun.RunAsync(["simulate", .. arguments]);
