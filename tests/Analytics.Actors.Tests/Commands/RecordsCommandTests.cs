@@ -138,15 +138,15 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         var run = await RunAsync("config", "suggest", unknown, "--write", file);
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldContain("// 5 stations. The field is present in all 50 items");
-        run.Lines.Count(line => line.StartsWith("window of station S", StringComparison.Ordinal)).ShouldBe(3);
+        run.Lines.Count(line => line.StartsWith("Window of station S", StringComparison.Ordinal)).ShouldBe(3);
         run.Output.ShouldContain($"analytics config plan {file}");
         (await File.ReadAllTextAsync(file)).ShouldContain("// mine");
         var topics = Analytics.Actors.Tests.Pipeline.PipelineFiles.Valid(await File.ReadAllTextAsync(file)).Topics;
         topics.Keys.Order().ShouldBe(["A", unknown]);
         topics[unknown].StationPaths.ShouldBe(["siteId"]);
-        (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"already declares topic {unknown}");
+        (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"already declares {unknown}");
         var byFile = await RunAsync("config", "suggest", Path.Combine(folder.FullName, "sent.jsonl"), "--topic", unknown);
-        byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("window of", StringComparison.Ordinal)]);
+        byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("Window of", StringComparison.Ordinal)]);
         (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("contains no records to sample");
     }
 
