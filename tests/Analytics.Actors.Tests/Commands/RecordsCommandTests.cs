@@ -105,8 +105,8 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         Powers(await RunAsync("records", topic, "--station", "S7", "--last", "1")).ShouldBe([207]);
         Powers(await RunAsync("records", topic, "--since", "2025-11-04T03:00:00Z", "--last", "2")).ShouldBe([298, 299]);
         var run = await RunAsync("records", topic, "--since", "1h");
-        (run.Code, run.Output, run.Error.StartsWith($"topic {topic} has no record since ", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);
-        (await RunAsync("records", topic, "--station", "S777")).Error.ShouldContain($"none of the records of {topic} is among those that were asked for");
+        (run.Code, run.Output, run.Error.StartsWith($"Topic {topic} has no records since ", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);
+        (await RunAsync("records", topic, "--station", "S777")).Error.ShouldContain($"None of the records of {topic} match the filter");
 
         static IEnumerable<int> Powers(CommandRun run) => run.Lines.Select(line => (int)JsonNode.Parse(line)!["value"]!["power"]!);
     }
@@ -137,17 +137,17 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
             """);
         var run = await RunAsync("config", "suggest", unknown, "--write", file);
         run.Code.ShouldBe(0, run.Error);
-        run.Output.ShouldContain("// 5 stations, in all 50 items");
-        run.Lines.Count(line => line.StartsWith("window of station S", StringComparison.Ordinal)).ShouldBe(3);
+        run.Output.ShouldContain("// 5 stations. The field is present in all 50 items");
+        run.Lines.Count(line => line.StartsWith("Window of station S", StringComparison.Ordinal)).ShouldBe(3);
         run.Output.ShouldContain($"analytics config plan {file}");
         (await File.ReadAllTextAsync(file)).ShouldContain("// mine");
         var topics = Analytics.Actors.Tests.Pipeline.PipelineFiles.Valid(await File.ReadAllTextAsync(file)).Topics;
         topics.Keys.Order().ShouldBe(["A", unknown]);
         topics[unknown].StationPaths.ShouldBe(["siteId"]);
-        (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"declares {unknown} already");
+        (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"already declares {unknown}");
         var byFile = await RunAsync("config", "suggest", Path.Combine(folder.FullName, "sent.jsonl"), "--topic", unknown);
-        byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("window of", StringComparison.Ordinal)]);
-        (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("holds no record to go by");
+        byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("Window of", StringComparison.Ordinal)]);
+        (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("contains no records to sample");
     }
 
     [Fact]
@@ -159,8 +159,8 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         run.Code.ShouldBe(2);
         run.Error.ShouldContain("topic OTHR does not exist at 127.0.0.1:");
         run.Error.ShouldContain("did you mean \"OTHER\"?");
-        (await RunAsync("records", topic, "--since", "yesterday")).Error.ShouldContain("--since yesterday: must be a time such as");
-        (await RunAsync("records", topic, "--last", "0")).Error.ShouldContain("--last 0: must be 1 to 100000");
+        (await RunAsync("records", topic, "--since", "yesterday")).Error.ShouldContain("--since yesterday: The value must be a timestamp such as");
+        (await RunAsync("records", topic, "--last", "0")).Error.ShouldContain("--last 0: The value must be between 1 and 100000");
     }
 
     private string Write(string name, string text)

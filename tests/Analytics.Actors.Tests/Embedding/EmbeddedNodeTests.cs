@@ -30,7 +30,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     {
         using var host = Build("127.0.0.1:9", node => node.Settings["shards"] = "none");
         var wrong = await Should.ThrowAsync<BadArgumentsException>(() => host.StartAsync());
-        wrong.Message.ShouldBe("AnalyticsOptions.Settings: shards: value \"none\": must be a whole number from 1 to 4096");
+        wrong.Message.ShouldBe("AnalyticsOptions.Settings: shards: value \"none\": must be an integer from 1 to 4096");
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         // The actor system starts beside the rest.
         await extended.Task.WaitAsync(Waiting.Timeout);
         node.Context.Modules.IsInstalled("known").ShouldBeTrue();
-        log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: stranger ", StringComparison.Ordinal));
+        log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: Module stranger ", StringComparison.Ordinal));
         // The log that the node shows to others holds nothing of the application's.
         host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Application").LogInformation("a secret of the application");
         var shown = node.Context.Log.Take(null, 1_000, LogLevel.Trace, null);
@@ -121,7 +121,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         await node.Connections!.Registrar.Store.ForgetNodeAsync(node.Options.NodeId, CancellationToken.None);
         await node.Connections.DownAsync(node.Options.NodeId, "a test", CancellationToken.None);
         await log.WaitFor("BackgroundService failed");
-        log.All.ShouldContain(line => line.Contains("the node cannot go on: ", StringComparison.Ordinal));
+        log.All.ShouldContain(line => line.Contains("The node stopped because of a failure: ", StringComparison.Ordinal));
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested.ShouldBeFalse();
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status.ShouldBe(HealthStatus.Unhealthy);
         await host.StopAsync();

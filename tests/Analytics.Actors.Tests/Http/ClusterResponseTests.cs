@@ -186,7 +186,7 @@ public sealed class ClusterResponseTests : IDisposable
             .ShouldBe([.. Enumerable.Repeat(("anna (ops)", "node-1"), 4), ("anna\u00b7{\"by\":1} (ops)", "node-1")]);
         ((string)steered[0]["detail"]!).ShouldBe($$"""POST /api/v1/station/pause {"id":"{{station}}"}: 200""");
         ((string)steered[4]["detail"]!).ShouldEndWith(": 400");
-        node.Log.Of("Steered")[0].ShouldBe($$"""Steered: anna (ops) orders POST /api/v1/station/pause {"id":"{{station}}"}""");
+        node.Log.Of("Steered")[0].ShouldBe($$"""Steered: anna (ops) requested the administrative command POST /api/v1/station/pause {"id":"{{station}}"}""");
 
         // The other node gets the name with the proven one behind it, which may be longer than what anybody may say himself.
         var by = new string('a', 200);
@@ -201,7 +201,7 @@ public sealed class ClusterResponseTests : IDisposable
         using var answer = await node.Http.GetAsync(new Uri(node.Server.Address!, "/api/v1/stations"));
         answer.Headers.GetValues(ClusterRoutes.UnreachableHeader).ShouldBe(["node-2"]);
         (await CommandRun.AtAsync(node, "shards", "--token", ReadToken)).Error.Trim()
-            .ShouldBe("not answering: node-2; what is told of them comes from the database, or is missing", "once, though the verb asks twice");
+            .ShouldBe("No response from node-2. Their data comes from the database or is missing.", "once, though the verb asks twice");
         var lines = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["stations"]!.AsArray();
         lines.Select(line => ((string)line!["station"]!, (string)line["node"]!, line["stale"] is not null))
             .ShouldBe(ownerOf.Select(pair => (pair.Key, pair.Value, pair.Value == "node-2")));
@@ -229,22 +229,22 @@ public sealed class ClusterResponseTests : IDisposable
         shards.Select(shard => shard.Node).Distinct().Count().ShouldBe(2);
         var health = await node.ReadAsync("/health");
         (string.Join(' ', health["problems"]!.AsArray()), (string)health["status"]!).ShouldSatisfyAllConditions(
-            told => told.Item1.ShouldContain("node node-2 does not answer"), told => told.Item2.ShouldBe("degraded"));
+            told => told.Item1.ShouldContain("Node node-2 is not responding"), told => told.Item2.ShouldBe("degraded"));
 
         var (status, refused) = await PostAsync(node, "/api/v1/station/resume", new JsonObject { ["id"] = station, ["by"] = "anna" });
         (status, (string)refused["error"]!).ShouldSatisfyAllConditions(told => told.status.ShouldBe(HttpStatusCode.ServiceUnavailable),
-            told => told.Item2.ShouldContain("is owned by node-2, which does not answer"));
+            told => told.Item2.ShouldContain("is owned by node-2, which is not responding"));
 
         // The verbs say it beside what they show.
         using var error = new StringWriter();
         using var http = NodeClient.Connect(node.Address, ReadToken, null, null, null, Waiting.Timeout);
         (await new NodeClient(http, error).GetAsync("/api/v1/shards", default)).ShouldNotBeNull();
-        error.ToString().ShouldStartWith("not answering: node-2;");
+        error.ToString().ShouldStartWith("No response from node-2.");
         (await new NodeClient(http, error).PostAsync("/api/v1/station/resume", new JsonObject(), default)).ShouldBeNull();
-        error.ToString().ShouldContain("this needs the right to steer");
+        error.ToString().ShouldContain("This request requires the \"steer\" right");
         using var nobody = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
         (await new NodeClient(nobody, error).GetAsync("/api/v1/shards", default)).ShouldBeNull();
-        error.ToString().ShouldContain("--token or ANALYTICS_TOKEN");
+        error.ToString().ShouldContain("requires authentication. Use --token, ANALYTICS_TOKEN or --certificate");
     }
 
     private static async Task<IReadOnlyList<(int Shard, string? Node, string Phase)>> PhasesAsync(LiveNode node, string query) =>

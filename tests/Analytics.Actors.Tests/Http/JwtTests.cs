@@ -50,7 +50,7 @@ public sealed class JwtTests : IDisposable
             (looked.StatusCode, ordered.StatusCode).ShouldBe(expected);
         }
 
-        node.Log.Of("Steered").ShouldContain(line => line.StartsWith("Steered: eva orders POST /api/v1/positions", StringComparison.Ordinal));
+        node.Log.Of("Steered").ShouldContain(line => line.StartsWith("Steered: eva requested the administrative command POST /api/v1/positions", StringComparison.Ordinal));
         using var nobody = await SendAsync(node, "GET", "/api/v1", null);
         (nobody.StatusCode, nobody.Headers.WwwAuthenticate.ToString()).ShouldBe((HttpStatusCode.Unauthorized, "Bearer"));
         node.Log.All.ShouldAllBe(line => callers.All(caller => !line.Contains(caller.Token, StringComparison.Ordinal)));
@@ -111,7 +111,8 @@ public sealed class JwtTests : IDisposable
                 challenge.Scheme.ShouldBe("Bearer");
                 challenge.Parameter!.ShouldStartWith("error=\"invalid_token\"", customMessage: name);
                 challenge.Parameter!.ShouldContain(told, customMessage: name);
-                (await answer.Content.ReadAsStringAsync()).ShouldBe("""{"error":"say who asks: Authorization: Bearer TOKEN, or a client certificate"}""");
+                (await answer.Content.ReadAsStringAsync()).ShouldBe(
+                """{"error":"Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate."}""");
             }
 
             node.Log.Of("AccessRefused").Count.ShouldBeInRange(1, 5, "nobody may fill the log");
@@ -175,7 +176,7 @@ public sealed class JwtTests : IDisposable
         (await VerbAsync($"{long_}\n")).ShouldBe((true, ""));
         var (isAnswered, told) = await VerbAsync(issuer.Token("eva", "analytics:read", ("exp", 1)));
         isAnswered.ShouldBeFalse();
-        told.ShouldContain("refuses this token: error=\"invalid_token\", error_description=\"The token expired at");
+        told.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN): error=\"invalid_token\", error_description=\"The token expired at");
     }
 
     private static async Task<AccessDecision> DecideAsync(Authorizer authorizer, string token) =>
