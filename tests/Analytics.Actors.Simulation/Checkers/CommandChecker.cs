@@ -11,7 +11,7 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class CommandChecker(Cluster cluster)
 {
-    private const string Paused = "the station is paused", Forgotten = "the station was forgotten";
+    private const string Paused = "the station is paused", Forgotten = "the station's state was deleted (forget)";
 
     private readonly HashSet<long> refused = [];
 

@@ -165,7 +165,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
     {
         foreach (var ((station, module), gathered) in all)
         {
-            if (station == letter.Station && letter.Reason.Detail.StartsWith(module + ": the process ended", StringComparison.Ordinal)) gathered.Excuse();
+            if (station == letter.Station && letter.Reason.Detail.StartsWith(module + ": the process terminated", StringComparison.Ordinal)) gathered.Excuse();
         }
     }
 

@@ -104,7 +104,7 @@ internal sealed class OutboxChecker(Cluster cluster)
     // What was refused is removed by the checkpoint that makes it a dead letter: what is behind it may land.
     private void Refused(DeadLetter letter)
     {
-        var text = letter.Reason.Detail.Split(" output ")[1].Split(':')[0];
+        var text = letter.Reason.Detail.Split(" output record ")[1].Split(':')[0];
         if (!Origin.TryParse(text, out var origin) || !committed.TryGetValue((letter.Source.Topic, text), out var output)) return;
         var run = RunOf(output.Destination, origin);
         if (cluster.Network.HasRefused(output) && letter.Bytes.Span.SequenceEqual(output.Value) && run.LandedUpTo == origin.Sequence - 1)

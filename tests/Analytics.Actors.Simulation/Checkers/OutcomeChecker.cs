@@ -61,7 +61,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
     private string? FindMismatch(in ExpectedOutcome debt, Answer answer)
     {
         // The module went with a later version.
-        if (debt.Module == Workload.Extra && answer.Reason.StartsWith("the module is gone", StringComparison.Ordinal) && IsOutdated(debt.BatchId)) return null;
+        if (debt.Module == Workload.Extra && answer.Reason.StartsWith("the module was removed", StringComparison.Ordinal) && IsOutdated(debt.BatchId)) return null;
         // Whether it was paused or forgotten then is the steering checker's affair.
         var isOrder = debt.BatchId.StartsWith(Workload.Orders, StringComparison.Ordinal);
         var before = debt.Module == Workload.Second && !isOrder ? Workload.First : debt.Module == Workload.Third ? Workload.Second : null;
@@ -71,12 +71,12 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             // Only the output that did not come would have called it.
             var isOnlyCalledByIt = before is not null && !(debt.Module == Workload.Third && !isOrder);
             if (answer.Reason == NoOutput && isOnlyCalledByIt && (given?.Outcome != Outcome.Result || cluster.Checkers.WasOverdue(before!, debt.Station))) return null;
-            return answer.Reason == "the module returned nothing" || CommandChecker.IsReason(answer.Reason) ? null : $"nothing was answered: {answer.Reason}";
+            return answer.Reason == "the module returned no result" || CommandChecker.IsReason(answer.Reason) ? null : $"nothing was answered: {answer.Reason}";
         }
 
         if (answer.Outcome == Outcome.Error)
         {
-            var isExplained = answer.Reason == "simulated" || answer.Reason.StartsWith("the process ended", StringComparison.Ordinal);
+            var isExplained = answer.Reason == "simulated" || answer.Reason.StartsWith("the process terminated", StringComparison.Ordinal);
             return isExplained ? null : $"an error was answered: {answer.Reason}";
         }
 
@@ -98,7 +98,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             : null;
     }
 
-    private const string NoOutput = "the modules that it depends on gave no result";
+    private const string NoOutput = "the module's dependencies returned no result";
 
     // Formats the result as downstream modules see it.
     private static string FieldOf(Answer answer)

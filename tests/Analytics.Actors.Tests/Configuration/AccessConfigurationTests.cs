@@ -67,9 +67,9 @@ public class AccessConfigurationTests
         "***", "\"read\" or \"steer\"")]
     [InlineData("\"http\": { \"tokens\": [{ \"name\": \"ops\", \"rights\": \"read\" }] }", "http.tokens[0].token", "", "\"tokenFile\"")]
     [InlineData("\"http\": { \"tokens\": [{ \"name\": \"ops\", \"tokenFile\": \"/no/such/file\", \"rights\": \"read\" }] }", "http.tokens[0].tokenFile", "***",
-        "/no/such/file cannot be read")]
+        "cannot read the file /no/such/file")]
     [InlineData("\"http\": { \"tokens\": \"hunter2-hunter2-hunter2\" }", "http.tokens", "***", "must be a list of tokens")]
-    [InlineData("\"http\": { \"tls\": { \"certificate\": \"c\" } }", "http.tls.key", "", "the certificate's key")]
+    [InlineData("\"http\": { \"tls\": { \"certificate\": \"c\" } }", "http.tls.key", "", "the certificate's private key")]
     [InlineData("\"http\": { \"tls\": { \"certificate\": \"c\", \"key\": \"k\", \"clientCa\": \"a\" } }", "http.tls.clients", "", "common names")]
     [InlineData("\"cluster\": { \"token\": \"hunter2\" }", "cluster.token", "***", "16 to 500")]
     [InlineData("\"cluster\": { \"tokken\": \"hunter2\" }", "cluster.tokken", "***", "unknown key")]
@@ -120,26 +120,26 @@ public class AccessConfigurationTests
 
     [Theory]
     [InlineData("\"jwt\": { \"audience\": \"a\", \"jwks\": \"https://i/k\" }", "http.jwt.issuer", "", "the issuer of the tokens")]
-    [InlineData("\"jwt\": { \"issuer\": \"i\", \"jwks\": \"https://i/k\" }", "http.jwt.audience", "", "whom the tokens are made for")]
+    [InlineData("\"jwt\": { \"issuer\": \"i\", \"jwks\": \"https://i/k\" }", "http.jwt.audience", "", "the audience of the tokens")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\" }", "http.jwt.jwks", "", "\"keyFile\"")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"http://i/k\" }", "http.jwt.jwks", "http://i/k", "https")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"/no/such/file\" }", "http.jwt.jwks", "/no/such/file", "cannot be read")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"hunter2\" }", "http.jwt.key", "***", "at least 32 bytes")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"-----BEGIN PRIVATE KEY-----hunter2\" }", "http.jwt.key", "***",
-        "belongs to the issuer alone")]
+        "only the issuer may have")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"-----BEGIN PUBLIC KEY-----hunter2\" }", "http.jwt.key", "***", "cannot be read")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"keyFile\": \"/no/such/file\" }", "http.jwt.keyFile", "***",
-        "/no/such/file cannot be read")]
+        "cannot read the file /no/such/file")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"kee\": \"hunter2\", \"jwks\": \"https://i/k\" }", "http.jwt.kee", "***", "unknown key")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"https://i/k\", \"steer\": \"analytics:read\" }", "http.jwt.steer",
         "analytics:read", "must differ")]
-    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"https://i/k\", \"read\": \"a b\" }", "http.jwt.read", "a b", "without blanks")]
+    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"https://i/k\", \"read\": \"a b\" }", "http.jwt.read", "a b", "without whitespace")]
     [InlineData("\"cors\": { }", "http.cors.origins", "", "a list of origins")]
     [InlineData("\"cors\": { \"origins\": [\"https://a.example.org/\"] }", "http.cors.origins[0]", "https://a.example.org/", "scheme://host")]
-    [InlineData("\"cors\": { \"origins\": [\"*\"] }", "http.cors.origins", "[...]", "where nobody has to say who asks")]
+    [InlineData("\"cors\": { \"origins\": [\"*\"] }", "http.cors.origins", "[...]", "when authentication is disabled")]
     [InlineData("\"tokens\": [{ \"name\": \"ops\", \"token\": \"hunter2-hunter2-hunter2\", \"rights\": \"read\" }], \"cors\": { \"origins\": [\"*\"], "
-        + "\"credentials\": true }", "http.cors.credentials", "true", "name the origins")]
-    [InlineData("\"rateLimit\": { \"burst\": 3 }", "http.rateLimit.requestsPerSecond", "", "how many requests a second")]
+        + "\"credentials\": true }", "http.cors.credentials", "true", "List the origins")]
+    [InlineData("\"rateLimit\": { \"burst\": 3 }", "http.rateLimit.requestsPerSecond", "", "the number of requests per second")]
     [InlineData("\"rateLimit\": { \"requestsPerSecond\": 0 }", "http.rateLimit.requestsPerSecond", "0", "from 0.01")]
     [InlineData("\"rateLimit\": { \"requestsPerSecond\": 10, \"burst\": 3 }", "http.rateLimit.burst", "3", "at least \"requestsPerSecond\"")]
     public void What_back_ends_need_is_checked_at_the_start(string option, string path, string value, string rule) =>
@@ -147,9 +147,9 @@ public class AccessConfigurationTests
 
     [Theory]
     [InlineData("""[{"name":"a","token":"hunter2-hunter2-hunter2","rights":"read"},{"name":"a","token":"hunter2-hunter2-hunter3","rights":"read"}]""",
-        "stands twice")]
+        "is used twice")]
     [InlineData("""[{"name":"a","token":"hunter2-hunter2-hunter2","rights":"read"},{"name":"b","token":"hunter2-hunter2-hunter2","rights":"steer"}]""",
-        "token of another name")]
+        "same token as another entry")]
     [InlineData("""[{"name":"a b","token":"hunter2-hunter2-hunter2","rights":"read"}]""", "letters, digits")]
     [InlineData("""[{"name":"hunter2" """, "must be a list of tokens")]
     [InlineData("hunter2", "must be a list of tokens")]

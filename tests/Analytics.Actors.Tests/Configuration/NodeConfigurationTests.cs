@@ -185,27 +185,27 @@ public class NodeConfigurationTests
 
     // Each: what the file holds beside the least, and the path, value and part of the rule that the message must name.
     [Theory]
-    [InlineData("\"shrads\": 4", "shrads", "4", "unknown key; did you mean \"shards\"?")]
-    [InlineData("\"shards\": 0", "shards", "0", "must be a whole number from 1 to 4096")]
-    [InlineData("\"shards\": \"16\"", "shards", "16", "must be a whole number")]
+    [InlineData("\"shrads\": 4", "shrads", "4", "unknown key. Did you mean \"shards\"?")]
+    [InlineData("\"shards\": 0", "shards", "0", "must be an integer from 1 to 4096")]
+    [InlineData("\"shards\": \"16\"", "shards", "16", "must be an integer")]
     [InlineData("\"internalOutOfRange\": \"timestamp\"", "internalOutOfRange", "timestamp", "\"earliest\"")]
     [InlineData("\"group\": \"my group\"", "group", "my group", "letters, digits")]
-    [InlineData("\"maxRecordBytes\": 600000000", "maxRecordBytes", "600000000", "the Kafka client takes no larger record")]
-    [InlineData("\"maxRecordBytes\": 1000", "maxRecordBytes", "1000", "must be a whole number from 262144")]
-    [InlineData("\"checkpoint\": { \"idleMs\": 50, \"waitingMs\": 60 }", "checkpoint.waitingMs", "60", "must not be longer than \"checkpoint.idleMs\"")]
-    [InlineData("\"checkpoint\": { \"idle\": 50 }", "checkpoint.idle", "50", "did you mean \"idleMs\"?")]
+    [InlineData("\"maxRecordBytes\": 600000000", "maxRecordBytes", "600000000", "the limit of the Kafka client")]
+    [InlineData("\"maxRecordBytes\": 1000", "maxRecordBytes", "1000", "must be an integer from 262144")]
+    [InlineData("\"checkpoint\": { \"idleMs\": 50, \"waitingMs\": 60 }", "checkpoint.waitingMs", "60", "must not exceed \"checkpoint.idleMs\"")]
+    [InlineData("\"checkpoint\": { \"idle\": 50 }", "checkpoint.idle", "50", "Did you mean \"idleMs\"?")]
     [InlineData("\"commitIntervalSeconds\": 0", "commitIntervalSeconds", "0", "must be a number from 0.1")]
-    [InlineData("\"limits\": { \"mailboxBytes\": 1000 }", "limits.mailboxBytes", "1000", "must not be less than \"maxRecordBytes\"")]
-    [InlineData("\"limits\": { \"callsInFlight\": 1e400 }", "limits.callsInFlight", "1e400", "must be a whole number")]
+    [InlineData("\"limits\": { \"mailboxBytes\": 1000 }", "limits.mailboxBytes", "1000", "must be at least \"maxRecordBytes\"")]
+    [InlineData("\"limits\": { \"callsInFlight\": 1e400 }", "limits.callsInFlight", "1e400", "must be an integer")]
     [InlineData("\"deadLetters\": { \"keptDays\": 0 }", "deadLetters.keptDays", "0", "must be a number from 0.01")]
-    [InlineData("\"deadLetters\": { \"keptPerShard\": 0 }", "deadLetters.keptPerShard", "0", "must be a whole number from 1")]
+    [InlineData("\"deadLetters\": { \"keptPerShard\": 0 }", "deadLetters.keptPerShard", "0", "must be an integer from 1")]
     [InlineData("\"deadLetters\": { \"kept\": 1 }", "deadLetters.kept", "1", "unknown key")]
-    [InlineData("\"pools\": { \"gpu\": 0 }", "pools.gpu", "0", "must be a whole number from 1")]
-    [InlineData("\"http\": { \"port\": 70000 }", "http.port", "70000", "must be a whole number from 0 to 65535")]
+    [InlineData("\"pools\": { \"gpu\": 0 }", "pools.gpu", "0", "must be an integer from 1")]
+    [InlineData("\"http\": { \"port\": 70000 }", "http.port", "70000", "must be an integer from 0 to 65535")]
     [InlineData("\"http\": { \"host\": \"example.org\" }", "http.host", "example.org", "must be an IP address")]
     [InlineData("\"http\": { \"port\": 9 }, \"metrics\": { \"port\": 9 }", "metrics.port", "9", "must differ from \"http.port\"")]
     [InlineData("\"nodeId\": \"a\", \"http\": { \"port\": 9, \"orAnyPort\": true }, \"metrics\": { \"port\": 9 }", "metrics.port", "9", "must differ")]
-    [InlineData("\"http\": { \"orAnyPort\": true }", "http.orAnyPort", "true", "needs a \"nodeId\"")]
+    [InlineData("\"http\": { \"orAnyPort\": true }", "http.orAnyPort", "true", "requires \"nodeId\"")]
     [InlineData("\"log\": { \"level\": \"LOUD\" }", "log.level", "LOUD", "must be DEBUG, INFO")]
     [InlineData("\"log\": { \"format\": \"xml\" }", "log.format", "xml", "must be \"auto\", \"json\" or \"text\"")]
     [InlineData("\"stopDeadlineSeconds\": -1", "stopDeadlineSeconds", "-1", "must be a number from 0.1")]
@@ -224,9 +224,9 @@ public class NodeConfigurationTests
     [InlineData("{ \"store\": { \"path\": \"a\" }, \"kafka\": { \"bootstrapServers\": \"k1\" } }", "kafka.bootstrapServers", "host:port")]
     [InlineData("{ \"kafka\": { \"bootstrapServers\": \"k1:1\" } }", "store.path", "DATABASE_URL")]
     [InlineData("{ \"kafka\": { \"bootstrapServers\": \"k1:1\" }, \"store\": { \"path\": \"a\", \"url\": \"postgres://h/d\" } }", "store.url",
-        "must not stand beside")]
+        "cannot be combined with")]
     [InlineData("[]", "(file)", "must be an object")]
-    [InlineData("{", "line 1", "must be JSON")]
+    [InlineData("{", "line 1", "must be valid JSON")]
     public void What_a_node_cannot_do_without_is_asked_for(string text, string path, string rule)
     {
         using var folder = new ConfigurationFolder(text);
@@ -246,11 +246,11 @@ public class NodeConfigurationTests
         lines.ShouldBe(
         [
             "--set: (argument): value \"nonsense\": must be KEY=VALUE, such as log.level=Debug",
-            "--set http.port: http.port: value \"-1\": must be a whole number from 0 to 65535",
-            "environment variable ANALYTICS__Shards: shards: value \"many\": must be a whole number from 1 to 4096",
+            "--set http.port: http.port: value \"-1\": must be an integer from 0 to 65535",
+            "environment variable ANALYTICS__Shards: shards: value \"many\": must be an integer from 1 to 4096",
             "environment variable LOG_LEVEL: log.level: value \"LOUD\": must be DEBUG, INFO, WARNING, ERROR or CRITICAL, or Trace, Debug, Information, "
                 + "Warning, Error, Critical or None",
-            "environment variable ANALYTICS__Htpp__Port: Htpp.Port: value \"***\": unknown key; did you mean \"http.port\"?",
+            "environment variable ANALYTICS__Htpp__Port: Htpp.Port: value \"***\": unknown key. Did you mean \"http.port\"?",
             "--set log.colour: log.colour: value \"***\": unknown key",
         ], ignoreOrder: true);
     }
@@ -263,8 +263,8 @@ public class NodeConfigurationTests
         File.WriteAllText(pipeline, """{ "topics": { "g.station-events": {} }, "modules": { "m": { "topics": ["g.station-events"], "pool": "python" } } }""");
         using var error = new StringWriter();
         ConfigCheck.Run(pipeline, folder.Node, new Dictionary<string, string>(), false, TextWriter.Null, error).ShouldBe(2);
-        error.ToString().ShouldContain($"{pipeline}: modules.m.pool: value \"python\": must be a pool of the node's configuration: \"default\"");
-        error.ToString().ShouldContain($"{pipeline}: topics.g.station-events: value \"g.station-events\": must not begin with \"g.\"");
+        error.ToString().ShouldContain($"{pipeline}: modules.m.pool: value \"python\": must be a pool that the node configuration defines: \"default\"");
+        error.ToString().ShouldContain($"{pipeline}: topics.g.station-events: value \"g.station-events\": must not start with \"g.\"");
     }
 
     [Fact]

@@ -25,16 +25,16 @@ public class ConfigurationPlanTests
     [InlineData("\"requires\": \"any\"")]
     public void How_a_module_is_called_counts_for_its_next_calls(string option) => Plan(Text(Topic, $"{Module}, {option}")).Changes.ShouldHaveSingleItem()
         .ShouldSatisfyAllConditions(change => change.What.ShouldBe("module m"),
-            change => change.Effect.ShouldBe("counts for its next calls; what is owed stays owed"));
+            change => change.Effect.ShouldBe("applies to subsequent calls. Pending calls are kept"));
 
     [Theory]
-    [InlineData("\"window\": 3", "\"window\": 5", "windows are kept, and grow")]
-    [InlineData("\"window\": 3", "\"window\": 2", "windows are cut to the newest")]
-    [InlineData("\"fields\": [\"a\"]", "\"fields\": [\"b\"]", "windows keep what still fits")]
-    [InlineData("\"window\": 3", "\"window\": 3, \"ttl\": \"1h\"", "what is older is dropped")]
-    [InlineData("\"window\": 3", "\"window\": 3, \"time\": \"at\"", "counts for what comes from now on")]
+    [InlineData("\"window\": 3", "\"window\": 5", "windows keep their data and grow")]
+    [InlineData("\"window\": 3", "\"window\": 2", "windows are truncated to the newest entries")]
+    [InlineData("\"fields\": [\"a\"]", "\"fields\": [\"b\"]", "windows keep the data that is still compatible")]
+    [InlineData("\"window\": 3", "\"window\": 3, \"ttl\": \"1h\"", "entries older than the ttl are dropped")]
+    [InlineData("\"window\": 3", "\"window\": 3, \"time\": \"at\"", "applies to new records")]
     [InlineData("\"mode\": \"append\", \"window\": 3, \"shape\": \"fields\", \"fields\": [\"a\"]",
-        "\"mode\": \"second\", \"window\": 3, \"shape\": { \"kind\": \"orders\", \"member\": \"car_order\" }", "windows are of another kind: emptied")]
+        "\"mode\": \"second\", \"window\": 3, \"shape\": { \"kind\": \"orders\", \"member\": \"car_order\" }", "windows are cleared, because their type changes")]
     public void What_changes_windows_routes_nothing_otherwise(string old, string changed, string effect)
     {
         var plan = Plan(Text(Topic.Replace(old, changed, StringComparison.Ordinal), Module));
@@ -84,26 +84,26 @@ public class ConfigurationPlanTests
     }
 
     [Theory]
-    [InlineData("\"external\": true", "modules that depend on m get its results at once, and those that others write there (external) from Kafka")]
-    [InlineData("\"scope\": \"global\", \"triggers\": false", "read where an enabled module depends on m: every station gets it (scope global)")]
-    [InlineData("\"station\": \"id\"", "read where an enabled module depends on m: the pipeline has its stations stand elsewhere than in uploads")]
+    [InlineData("\"external\": true", "modules that depend on m receive its results directly, and the results of other producers (external) from Kafka")]
+    [InlineData("\"scope\": \"global\", \"triggers\": false", "consumed if an enabled module depends on m, because every station receives its records (scope \"global\")")]
+    [InlineData("\"station\": \"id\"", "consumed if an enabled module depends on m, because the topic's declared record format differs from the upload format")]
     public void A_plan_says_how_results_come_to_those_who_build_on_them(string output, string effect)
     {
         var kept = PipelineFiles.Valid(Text(Topic, Module, After));
         var read = PipelineFiles.Valid(
             Text(Topic, Module, After).Replace("\"METERS\": {", "\"MODULE-OUTPUT-M\": { " + output + " }, \"METERS\": {", StringComparison.Ordinal));
         ConfigurationPlan.Of(kept, read).Changes.ShouldContain(change => change.What == "topic MODULE-OUTPUT-M" && change.Effect == effect);
-        ConfigurationPlan.Of(read, kept).Changes.ShouldContain(change => change.Effect == "modules that depend on m get its results at once");
+        ConfigurationPlan.Of(read, kept).Changes.ShouldContain(change => change.Effect == "modules that depend on m receive its results directly");
     }
 
     [Theory]
-    [InlineData("earliest", "from its first record on")]
-    [InlineData("latest", "from its next record on")]
+    [InlineData("earliest", "from the earliest offset")]
+    [InlineData("latest", "from the latest offset")]
     [InlineData("timestamp:2025-11-04T00:00:00+08:00", "from 2025-11-03 16:00:00Z on")]
-    [InlineData("group:old-platform", "from where consumer group old-platform stands")]
+    [InlineData("group:old-platform", "from the committed offsets of consumer group old-platform")]
     public void A_plan_says_where_a_new_topic_is_read_from(string start, string told) =>
         Plan(Text($"{Topic} }}, \"MORE\": {{ {Topic}, \"start\": \"{start}\"", Module)).Changes.ShouldHaveSingleItem()
-            .Effect.ShouldBe($"read {told} where the group has no position in it");
+            .Effect.ShouldBe($"consumed {told} if the consumer group has no stored offset");
 
     [Fact]
     public void A_topic_of_another_scope_is_refused_with_what_to_do()
@@ -111,7 +111,7 @@ public class ConfigurationPlanTests
         var plan = Plan(
             Text(Topic.Replace("\"station\": \"stationId\"", "\"scope\": \"global\", \"triggers\": false", StringComparison.Ordinal),
                 """ "topics": ["METERS"], "trigger": { "interval": "1h" } """));
-        plan.Refused.Single().Effect.ShouldStartWith("remove the topic, apply, and declare it anew");
+        plan.Refused.Single().Effect.ShouldEndWith("Remove the topic, apply the pipeline, and then declare the topic again");
     }
 
     private ConfigurationPlan Plan(string after) => ConfigurationPlan.Of(PipelineFiles.Valid(before), PipelineFiles.Valid(after));

@@ -228,10 +228,10 @@ public class DeadLetterTests
 
     [Theory]
     [InlineData("c0decafe0123.0.0.0", "0A00", "")]
-    [InlineData("c0decafe0123.0.0.0", "1200", "does not say which dead letter")]
+    [InlineData("c0decafe0123.0.0.0", "1200", "does not identify its dead letter")]
     [InlineData("c0decafe0123.0.0.0", "FF", "")]
-    [InlineData("0therst0re00.0.0.0", "0A00", "of another store")]
-    [InlineData(null, "0A00", "of another store")]
+    [InlineData("0therst0re00.0.0.0", "0A00", "to another store")]
+    [InlineData(null, "0A00", "to another store")]
     public void A_record_of_the_replay_topic_that_is_none_of_ours_is_a_letter(string? origin, string value, string says)
     {
         var node = new CoreNode(Numbers);
@@ -243,14 +243,14 @@ public class DeadLetterTests
     }
 
     [Theory]
-    [InlineData(RejectedForm.Internal, "late-answer", Meters, "came after its batch was over")]
-    [InlineData(RejectedForm.Internal, "call-failed", Meters, "a module call failed")]
+    [InlineData(RejectedForm.Internal, "late-answer", Meters, "arrived after its batch had closed")]
+    [InlineData(RejectedForm.Internal, "call-failed", Meters, "a failed module call")]
     [InlineData(RejectedForm.Internal, "upload-too-large", Meters, "maxRecordBytes")]
     [InlineData(RejectedForm.Internal, "bad-envelope", Meters, "internal topic")]
-    [InlineData(RejectedForm.Element, "wrong-type", Meters, "would take their place")]
+    [InlineData(RejectedForm.Element, "wrong-type", Meters, "would replace those elements")]
     [InlineData(RejectedForm.Item, "too-large", Meters, "in several records")]
     [InlineData(RejectedForm.Record, "bad-replay", Meters, "internal topic")]
-    [InlineData(RejectedForm.Record, "not-json", "GONE", "does not declare its topic GONE")]
+    [InlineData(RejectedForm.Record, "not-json", "GONE", "Topic GONE is not declared")]
     [InlineData(RejectedForm.Item, "bad-time", "LAST", "replaces the station's window")]
     [InlineData(RejectedForm.Item, "bad-time", "GRID", null)]
     [InlineData(RejectedForm.Record, "wrong-envelope", "GRID", null)]

@@ -284,9 +284,9 @@ public class NodeDecisionTests
         Handle(new CommitFinished(Store(commit.Checkpoints)), Now + 15_000);
         Take<Warn>().Select(warning => warning.Text).ShouldBe(
         [
-            "the store did not take a checkpoint, it is tried again until it does: away",
-            "the store did not take a checkpoint, it is tried again until it does: full",
-            "the store takes checkpoints again",
+            "Cannot write a checkpoint to the store; retrying until it succeeds. Cause: away",
+            "Cannot write a checkpoint to the store; retrying until it succeeds. Cause: full",
+            "The store is accepting checkpoints again.",
         ]);
     }
 

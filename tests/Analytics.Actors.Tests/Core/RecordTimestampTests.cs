@@ -147,7 +147,7 @@ public class RecordTimestampTests
         node.Produce(Meters, Values(1, "S1"), timestampMs: -1);
         var letters = node.Events.OfType<DeadLettered>().Select(happened => happened.Letter).ToList();
         letters.Select(letter => DeadLetterReplay.FindObstacle(letter, node.Settings.Pipeline)?.Split('.')[0])
-            .ShouldBe([null, "it has no time, and would be refused again"]);
+            .ShouldBe([null, "The record has no timestamp and would be rejected again"]);
         node.Advance(DayMs);
         Replay(node, letters[0]);
         node.Advance(1_000);

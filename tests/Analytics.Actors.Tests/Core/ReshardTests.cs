@@ -75,13 +75,13 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         var epoch = await node.Store.TakeOverAsync(behind.Id, "test", default);
         await node.Store.CommitAsync([Checkpoint(epoch) with { Positions = [new PartitionPosition(new TopicPartition(Meters, 0), 0, -1, 0)] }], default);
         var before = Describe(node.Store);
-        node.Rewrite(4).ShouldContain(line => line.StartsWith("the shards stand at different places in METERS[0], from 0 to 1;", StringComparison.Ordinal));
+        node.Rewrite(4).ShouldContain(line => line.StartsWith("The shards are at different offsets in METERS[0], from 0 to 1.", StringComparison.Ordinal));
         Describe(node.Store).ShouldBe(before);
 
         epoch = await node.Store.TakeOverAsync(behind.Id, "test", default);
         var entry = new OutboxEntry(new TopicPartition("ANY", 0), 0, null, [1], [], 0);
         await node.Store.CommitAsync([Checkpoint(epoch) with { OutboxAdded = [entry] }], default);
-        node.Rewrite(4)[0].ShouldEndWith(" outputs and messages of shards have not been sent");
+        node.Rewrite(4)[0].ShouldEndWith(" output records and messages between shards have not been sent yet.");
     }
 
     [Fact]
@@ -146,13 +146,13 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
             await store.OpenAsync(Group, 2, default);
             await using var other = open();
             (await Should.ThrowAsync<StoreRefusedException>(async () =>
-                await ((IReshardStore)other).ReshardAsync(rows => rows.Read(), default))).Message.ShouldEndWith("is in use: stop the nodes first.");
+                await ((IReshardStore)other).ReshardAsync(rows => rows.Read(), default))).Message.ShouldEndWith(". Stop them first.");
         }
 
         var node = new CoreNode(Pipeline, new CoreNodeOptions { Shards = 2, OpenStore = open });
         node.Reshard(3).ShouldBeEmpty();
         var refused = await Should.ThrowAsync<StoreRefusedException>(async () => await node.Store.OpenAsync(Group, 2, default));
-        refused.Message.ShouldContain("has 3 shards and is opened with 2");
+        refused.Message.ShouldContain("has 3 shards, but the node is configured for 2");
         refused.Message.ShouldContain("analytics store reshard 2");
         (await ((IStoreAdministration)node.Store).DescribeAsync(default)).Shards.Count.ShouldBe(3);
         node.Reshard(2).ShouldBeEmpty();

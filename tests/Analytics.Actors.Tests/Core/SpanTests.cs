@@ -273,11 +273,11 @@ public class SpanTests
     }
 
     [Theory]
-    [InlineData(""" "trigger": { "window": "1min", "interval": "1h" } """, "trigger.interval", "called by nothing else")]
+    [InlineData(""" "trigger": { "window": "1min", "interval": "1h" } """, "trigger.interval", "called only for its event-time windows")]
     [InlineData(""" "trigger": { "window": "1min", "event": true } """, "trigger.event", "must be a list")]
-    [InlineData(""" "trigger": { "event": true, "lateness": "1s" } """, "trigger.lateness", "late entries")]
-    [InlineData(""" "trigger": { "window": "1min", "late": { } } """, "trigger.late.correct", "must be for how long")]
-    [InlineData(""" "trigger": { "window": "1min" }, "batch": "record" """, "batch", "sends each result alone")]
+    [InlineData(""" "trigger": { "event": true, "lateness": "1s" } """, "trigger.lateness", "only to a trigger with")]
+    [InlineData(""" "trigger": { "window": "1min", "late": { } } """, "trigger.late.correct", "must be the duration for which")]
+    [InlineData(""" "trigger": { "window": "1min" }, "batch": "record" """, "batch", "sends each result as its own record")]
     public void What_has_no_meaning_beside_a_window_is_refused(string options, string path, string rule)
     {
         var problem = PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(OneModule(options)), "pipeline.json").Problems.ShouldHaveSingleItem();

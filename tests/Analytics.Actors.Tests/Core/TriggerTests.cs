@@ -346,7 +346,7 @@ public class TriggerTests
         node.Produce(Meters, Values(1, "S1"));
         for (var stop = 0; stop < 5 && node.DeadLetters.Count == 0; stop++)
         {
-            node.Complete("m", "S1", Error("its worker process died for want of memory"));
+            node.Complete("m", "S1", Error("the worker process ran out of memory"));
             node.Send(new StopRequested());
             node.Advance(5_000);
             node.Restart();

@@ -63,7 +63,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         node.Rows.Single().AgeMs.ShouldBeLessThan(1_000);
         var events = await EventsAsync();
         events.Select(happened => happened.Kind).ShouldBe(["joined", "joined", "lost"]);
-        events[1].Detail.ShouldMatch("^back after 1[0-9] s without a sign of it$");
+        events[1].Detail.ShouldMatch("^rejoined after 1[0-9] s without a heartbeat$");
     }
 
     [Fact]
@@ -136,7 +136,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         third.Store.IsUnavailable = true;
         for (var beat = 0; beat < 6; beat++) await BeatAsync();
         (await VanishedAsync()).ShouldBe(["node-3", "node-3"]);
-        (await EventsAsync()).Last(happened => happened.Kind == "vanished").Detail.ShouldMatch("^no sign of it for [0-9]+ s, noticed by node-2$");
+        (await EventsAsync()).Last(happened => happened.Kind == "vanished").Detail.ShouldMatch("^no heartbeat for [0-9]+ s, detected by node-2$");
         second.Node.Rows.Single(row => row.Entry.Node == "node-3").IsVanished.ShouldBeTrue();
     }
 

@@ -51,7 +51,7 @@ public class OutputChannelsTests
         sink.Records.All.Select(record => $"{record.Offset} {record.Origin} '{Encoding.UTF8.GetString(record.Value)}'")
             .ShouldBe(["0 c0decafe0123.3.0.4 'first'", "1 c0decafe0123.3.0.6 'next'"]);
         observer.Problems.Take(
-            10).Newest.ShouldContain(problem => problem.Text.Contains("t[0] does not take output 5 of shard 3 (18 bytes)", StringComparison.Ordinal));
+            10).Newest.ShouldContain(problem => problem.Text.Contains("t[0] rejected output 5 of shard 3 (18 bytes)", StringComparison.Ordinal));
     }
 
     [Fact]

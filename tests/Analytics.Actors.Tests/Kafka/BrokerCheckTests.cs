@@ -16,20 +16,20 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
 
     [Fact]
     public async Task Where_nobody_listens_the_connection_is_refused() =>
-        (await RefusalAsync("127.0.0.1:1")).ShouldBe("no broker answers at 127.0.0.1:1: the connection is refused");
+        (await RefusalAsync("127.0.0.1:1")).ShouldBe("Cannot reach a broker at 127.0.0.1:1: the connection was refused.");
 
     [Fact]
     public async Task Who_says_nothing_is_given_up()
     {
         await using var listener = new Listener((stream, stop) => stream.CopyToAsync(Stream.Null, stop));
-        (await RefusalAsync(listener.Address)).ShouldContain($"no broker answers at {listener.Address}: the connection is taken");
+        (await RefusalAsync(listener.Address)).ShouldContain($"Cannot reach a broker at {listener.Address}: the server accepts the connection");
     }
 
     [Fact]
     public async Task Who_says_something_else_is_no_broker()
     {
         await using var listener = new Listener(async (stream, stop) => await stream.WriteAsync("220 mail.example.org ESMTP\r\n"u8.ToArray(), stop));
-        (await RefusalAsync(listener.Address)).ShouldContain("is no Kafka");
+        (await RefusalAsync(listener.Address)).ShouldContain("is not a Kafka broker");
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
             await using var greeted = new SslStream(stream);
             await greeted.AuthenticateAsServerAsync(new SslServerAuthenticationOptions { ServerCertificate = certificate }, stop);
         });
-        (await RefusalAsync(tls.Address)).ShouldContain($"the broker at {tls.Address} asks for TLS");
+        (await RefusalAsync(tls.Address)).ShouldContain($"The broker at {tls.Address} requires TLS");
 
         await using var login = new Listener(async (stream, stop) =>
         {
@@ -52,7 +52,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
             await stream.WriteAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 1 }, stop);
             await ReadQuestionAsync(stream, stop);
         });
-        (await RefusalAsync($"127.0.0.1:1,{login.Address}")).ShouldContain($"the broker at {login.Address} asks for a login");
+        (await RefusalAsync($"127.0.0.1:1,{login.Address}")).ShouldContain($"The broker at {login.Address} requires SASL authentication");
     }
 
     [Theory]

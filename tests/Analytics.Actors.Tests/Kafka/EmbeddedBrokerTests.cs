@@ -15,7 +15,7 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
     [InlineData("rtt 1 -5", "MS is -5: must be a number from 0 to 600000")]
     [InlineData("errors Produce", "expected: errors API CODE...")]
     [InlineData("errors Prod NotLeaderForPartition", "API is Prod: must be one of Produce, Fetch")]
-    [InlineData("errors Produce Whatever", "CODE is Whatever: must be the number of a Kafka error, or one of None, OffsetOutOfRange")]
+    [InlineData("errors Produce Whatever", "unknown CODE \"Whatever\". Use a numeric Kafka error code or one of: None, OffsetOutOfRange")]
     [InlineData("topic a", "expected: topic NAME PARTITIONS")]
     [InlineData("explode", "unknown command explode; commands are: down N, up N")]
     public void A_wrong_command_is_answered_with_what_is_right(string line, string answer)
@@ -73,7 +73,7 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
         Answer(broker, "errors produce MESSAGE_TOO_LARGE").ShouldBe("the next 1 Produce requests fail with MessageTooLarge");
         (await producer.SendAsync(new TopicPartition("orders", 0), [2])).Result.ShouldBe(SendResult.Impossible);
 
-        Answer(broker, "rtt 1 600000").ShouldBe("broker 1 answers after 600000 ms");
+        Answer(broker, "rtt 1 600000").ShouldBe("broker 1 responds after 600000 ms");
         Answer(broker, "rtt 2 600000");
         producer.Send(new TopicPartition("orders", 0), null, new byte[] { 3 }, [], 1, _ => { });
         producer.Flush(TimeSpan.FromMilliseconds(200)).ShouldBeFalse();

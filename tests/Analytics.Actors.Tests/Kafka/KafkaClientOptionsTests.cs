@@ -23,7 +23,7 @@ public class KafkaClientOptionsTests
         var problem = With(section, key, value).Problems().ShouldHaveSingleItem();
 
         problem.ShouldContain($"kafka.{section}.{key} is {value}");
-        problem.ShouldContain("leave it out");
+        problem.ShouldContain("remove the option");
     }
 
     [Theory]

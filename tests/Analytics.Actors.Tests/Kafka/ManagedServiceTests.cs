@@ -19,7 +19,7 @@ public class ManagedServiceTests
     [Theory]
     [InlineData("echo no credentials >&2; exit 3", "exited with code 3: no credentials")]
     [InlineData("echo secret words", "contains whitespace")]
-    [InlineData("echo '{\"secret\": 1}'", "must have the string token")]
+    [InlineData("echo '{\"secret\": 1}'", "must have the string field token")]
     public void A_failing_command_is_reported_without_its_output(string script, string expected)
     {
         var message = Should.Throw<TokenException>(() => new TokenSource(["sh", "-c", script], null).Read()).Message;

@@ -92,7 +92,7 @@ public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<Broke
         var nowhere = await producer.SendAsync(new TopicPartition("t", 7), [4]);
         nowhere.Result.ShouldBe(SendResult.Retriable);
         // The client says the same of a topic that was deleted: there are no partitions to add then.
-        nowhere.Error.ShouldNotBeNull().ShouldContain("it is deleted, or was made anew with fewer partitions; then");
+        nowhere.Error.ShouldNotBeNull().ShouldContain("The topic was deleted, or was re-created with fewer partitions. Add");
         (await producer.SendAsync(partition, [5])).ShouldBe(new SendOutcome(SendResult.Sent, 2, null));
     }
 

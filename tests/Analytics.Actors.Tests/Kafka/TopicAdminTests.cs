@@ -27,11 +27,11 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
         var existing = fixture.NewTopic(3);
         (await admin.EnsureTopicAsync(existing, 3)).ShouldBe(new TopicState(existing, 3, Created: false));
         var unfit = await Should.ThrowAsync<TopicException>(() => admin.EnsureTopicAsync(existing, 16));
-        unfit.Message.ShouldContain($"Topic {existing} has 3 partitions, but 16 are needed");
+        unfit.Message.ShouldContain($"Topic {existing} has 3 partitions, but 16 are required");
 
         // An embedded broker makes topics of four partitions for whoever asks for them, and has a command for all others.
         var missing = fixture.NewName("missing");
-        var command = $"an embedded broker creates it only by its own command: topic {missing} 16 (with 4 partitions it makes it when asked)";
+        var command = $"enter \"topic {missing} 16\" in the embedded broker's console. The embedded broker auto-creates only topics with 4 partitions.";
         (await Should.ThrowAsync<TopicException>(() => admin.EnsureInternalTopicAsync(missing, 16))).Message.ShouldEndWith(command);
         (await admin.WhyNotCreatedAsync(missing, 16)).ShouldNotBeNull().ShouldEndWith(command);
         (await admin.WhyNotCreatedAsync(missing, 4)).ShouldBeNull();

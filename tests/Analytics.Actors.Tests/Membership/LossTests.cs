@@ -144,7 +144,7 @@ public class LossTests
         one.StopPlacing();
         two.Abort();
         await members.Events.WaitUntil(seen => Members.Owners(seen).Contains(""));
-        await members.AdvanceUntilAsync(() => one.Log.All.Any(line => line.Contains("shards are run by nobody", StringComparison.Ordinal)));
+        await members.AdvanceUntilAsync(() => one.Log.All.Any(line => line.Contains("shards have no owner", StringComparison.Ordinal)));
         await members.RecoverAsync(members.Events.WaitUntil(seen => !Members.Owners(seen).Contains("")));
     }
 
@@ -159,7 +159,7 @@ public class LossTests
         await members.ExchangeBrokerStatusAsync();
         await members.AdvanceAsync(TimeSpan.FromSeconds(5));
         await members.AwaitShared("one");
-        (await two.Log.WaitFor("MemberRemoved")).ShouldContain("no Kafka broker answers it");
+        (await two.Log.WaitFor("MemberRemoved")).ShouldContain("this node cannot reach any Kafka broker, but other nodes can");
         two.WithoutBrokers = TimeSpan.Zero;
         await members.AwaitShared("one", "two");
 

@@ -91,7 +91,7 @@ public class MembershipTests
         await members.Database.FoundAsync(founder.Session, founder.Member.Address, default);
         var starting = members.StartAsync("one", asksItself: true);
         var one = members["one"];
-        await one.Log.WaitFor("joining the cluster of a node that is starting");
+        await one.Log.WaitFor("Joining the cluster of a node that is starting");
         one.Store.Registrations.Clear();
         await one.Store.Registrations.WaitUntil(told => told.Count > 20);
         one.Membership.Members.ShouldBeEmpty();
@@ -109,7 +109,7 @@ public class MembershipTests
         await members.Database.RegisterAsync(other, default);
         var starting = members.StartAsync("one");
         var one = members["one"];
-        await one.Log.WaitFor("NodeWaits: other, version 9.0.0, runs with protocol 99");
+        await one.Log.WaitFor("Node other (version 9.0.0) uses cluster protocol 99");
         starting.IsCompleted.ShouldBeFalse();
         await members.Database.RegisterAsync(other with { State = NodeState.Left }, default);
         await starting;

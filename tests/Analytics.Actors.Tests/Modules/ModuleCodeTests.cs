@@ -69,7 +69,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{ "topics": ["T"], "settings": { "a": 1 } }""", "settings", "only a module with \"code\"")]
+    [InlineData("""{ "topics": ["T"], "settings": { "a": 1 } }""", "settings", "only to a module with \"code\"")]
     [InlineData("""{ "topics": ["T"], "code": "csharp:M.dll#M", "python": "torch" }""", "python", "in Python")]
     [InlineData("""{ "topics": ["T"], "code": "python:m:f", "settings": [1] }""", "settings", "must be an object")]
     public void What_belongs_to_code_alone_is_refused_without_it(string module, string key, string rule)
@@ -89,9 +89,9 @@ public sealed class ModuleCodeTests : IDisposable
         CodeFinder.FindFile(ModuleCode.TryParse("python:load:f")!, options).File.ShouldBe(Path.Combine(folder, "a", "load.py"));
         CodeFinder.FindFile(ModuleCode.TryParse("python:pack.inner:f")!, options).Folder.ShouldBe(Path.Combine(folder, "b"));
         Should.Throw<ModuleLoadException>(() => CodeFinder.FindFile(ModuleCode.TryParse("python:os:getenv")!, options)).Message.ShouldBe(
-            $"there is no os.py below {options.Folders[0]} or {options.Folders[1]} (code.folders of the node)");
+            $"os.py was not found in {options.Folders[0]} or {options.Folders[1]} (code.folders in the node configuration)");
         Should.Throw<ModuleLoadException>(() => CodeFinder.FindFile(ModuleCode.TryParse("python:load:f")!, new CodeOptions())).Message.ShouldContain(
-            "the node allows none");
+            "code.folders in the node configuration is empty");
     }
 
     [Fact]
@@ -106,9 +106,9 @@ public sealed class ModuleCodeTests : IDisposable
         CodeFinder.FindPython(options.Pythons[1], options).ShouldBe(Path.Combine(folder, "venvs/torch/bin/python3"));
         CodeFinder.FindPython(".venv", options).ShouldBe(Path.Combine(folder, "modules/.venv/bin/python"));
         foreach (var other in (string[])["../evil", Path.Combine(folder, "evil"), "evil", "python9"])
-            Should.Throw<ModuleLoadException>(() => CodeFinder.FindPython(other, options)).Message.ShouldContain("none that the node allows");
+            Should.Throw<ModuleLoadException>(() => CodeFinder.FindPython(other, options)).Message.ShouldContain("neither an allowed interpreter");
         Should.Throw<ModuleLoadException>(() => CodeFinder.FindPython(null, new CodeOptions { Pythons = ["python9"] })).Message.ShouldContain(
-            "there is no Python at \"python9\"");
+            "Python was not found at \"python9\"");
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class ModuleCodeTests : IDisposable
         var home = Environment.GetEnvironmentVariable("HOME");
         CodeFinder.FillIn("""{"a":["${HOME}"],"b":"x${HOME}","c":1}""", options).ShouldBe($$"""{"a":["{{home}}"],"b":"x${HOME}","c":1}""");
         Should.Throw<ModuleLoadException>(() => CodeFinder.FillIn("""{"a":{"b":"${PATH}"}}""", options)).Message.ShouldBe(
-            "settings.a.b: the environment variable PATH is none that the node allows (code.variables)");
+            "settings.a.b: the environment variable PATH is not listed in code.variables of the node configuration");
         Should.Throw<ModuleLoadException>(() => CodeFinder.FillIn("""{"a":"${ANALYTICS_NOT_SET}"}""", options)).Message.ShouldBe(
             "settings.a: the environment variable ANALYTICS_NOT_SET is not set");
     }
@@ -160,7 +160,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{"hour": 3}""", "settings.hour: the module knows no such setting; did you mean \"hours\"?")]
+    [InlineData("""{"hour": 3}""", "settings.hour: unknown setting. Did you mean \"hours\"?")]
     [InlineData("""{"hours": "3"}""", "settings.hours")]
     [InlineData(null, "hours")]
     public void Wrong_settings_of_a_class_are_refused(string? settings, string expected) =>
@@ -169,11 +169,11 @@ public sealed class ModuleCodeTests : IDisposable
     [Fact]
     public void What_is_no_module_of_the_assembly_is_refused_with_the_nearest_one()
     {
-        Should.Throw<ModuleLoadException>(() => Make(typeof(UserModule), """{"a": 1}""")).Message.ShouldContain("takes none");
+        Should.Throw<ModuleLoadException>(() => Make(typeof(UserModule), """{"a": 1}""")).Message.ShouldContain("accepts no settings");
         Should.Throw<ModuleLoadException>(() => Make(typeof(ModuleCodeTests), null)).Message.ShouldContain("does not implement");
         Should.Throw<ModuleLoadException>(() =>
             ModuleAssembly.Create(typeof(UserModule).Assembly.Location, "Analytics.Actors.Tests.Modules.UserModul", null)).Message
-            .ShouldContain("did you mean \"Analytics.Actors.Tests.Modules.UserModule\"?");
+            .ShouldContain("Did you mean \"Analytics.Actors.Tests.Modules.UserModule\"?");
     }
 
     [Fact]

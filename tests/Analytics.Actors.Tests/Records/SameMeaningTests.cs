@@ -43,13 +43,13 @@ public class SameMeaningTests
     }
 
     [Theory]
-    [InlineData("1.734e18", "stationId: 1.734e18 is no id: written with an exponent it may have lost digits; send it as text")]
-    [InlineData("1734000000000000001.0", "stationId: 1734000000000000001.0 is no id: as a floating-point number it has lost digits; send it as text")]
-    [InlineData("0.0", "stationId: 0.0 is no id: 0 stands for none")]
-    [InlineData("\"CP\\u00011\"", "stationId: \"CP\\u00011\" is no id: it has control characters")]
-    [InlineData("\"CP\\ud83d\"", "stationId: \"CP\uFFFD\" is no id: a character of it is lost")]
-    [InlineData("\"  \"", "stationId: \"  \" is no id: it is empty")]
-    [InlineData("{\"id\":5}", "stationId: {\"id\":5} is no id: it is an object")]
+    [InlineData("1.734e18", "stationId: 1.734e18 is not a valid id: a number with an exponent may have lost digits. Send the id as a string.")]
+    [InlineData("1734000000000000001.0", "stationId: 1734000000000000001.0 is not a valid id: a floating-point number of this length has lost digits. Send the id as a string.")]
+    [InlineData("0.0", "stationId: 0.0 is not a valid id: 0 represents a missing id.")]
+    [InlineData("\"CP\\u00011\"", "stationId: \"CP\\u00011\" is not a valid id: it contains control characters.")]
+    [InlineData("\"CP\\ud83d\"", "stationId: \"CP\uFFFD\" is not a valid id: it contains a corrupted character.")]
+    [InlineData("\"  \"", "stationId: \"  \" is not a valid id: it is empty.")]
+    [InlineData("{\"id\":5}", "stationId: {\"id\":5} is not a valid id: it is an object.")]
     public void What_is_no_id_is_shown_with_its_cause(string written, string detail) =>
         Split(Object, $$"""{"stationId":{{written}}}""").Rejected.ShouldHaveSingleItem().Reason.ShouldBe(new Rejection("invalid-id", detail));
 

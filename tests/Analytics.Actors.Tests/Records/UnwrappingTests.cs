@@ -60,7 +60,7 @@ public class UnwrappingTests
         var rejected = SampleRecords.Split(Meter, record).Rejected.ShouldHaveSingleItem();
         rejected.Reason.Code.ShouldBe("wrapped");
         rejected.Reason.Detail.ShouldContain(tool);
-        rejected.Reason.Detail.ShouldEndWith($"add \"unwrap\": {setting} to topic {Meter.Name} in the pipeline file");
+        rejected.Reason.Detail.ShouldEndWith($"Add \"unwrap\": {setting} to topic {Meter.Name} in the pipeline file.");
         rejected.Bytes.Span.SequenceEqual(record).ShouldBeTrue();
     }
 
@@ -125,9 +125,9 @@ public class UnwrappingTests
         var id = encoding == "windows-1252" ? "Zürich" : encoding == "gbk" ? "充电站" : "充電站";
         var value = CodePagesEncodingProvider.Instance.GetEncoding(encoding)!.GetBytes($$"""{"stationId":"{{id}}","meterPower":1}""");
         SampleRecords.Split(Meter, value).Rejected.ShouldHaveSingleItem().Reason.ShouldBe(new Rejection(
-            "invalid-utf8", $"a text is not UTF-8{(named is null ? "" : $", but probably {named}")}: let the producer write UTF-8"));
+            "invalid-utf8", $"A string is not valid UTF-8{(named is null ? "" : $" (probably {named})")}. Configure the producer to write UTF-8."));
         SampleRecords.Split(Meter, Encoding.Unicode.GetBytes("{\"stationId\":\"充电站\"}")[..^1]).Rejected.ShouldHaveSingleItem().Reason.Detail
-            .ShouldBe("the record is not UTF-8, but probably UTF-16 that was cut: let the producer write UTF-8");
+            .ShouldBe("The record is not valid UTF-8 (probably truncated UTF-16). Configure the producer to write UTF-8.");
     }
 
     // As Java's library writes it.
@@ -143,11 +143,11 @@ public class UnwrappingTests
         var bomb = Compressed(new byte[3_000_000], stream => new GZipStream(stream, CompressionLevel.Optimal));
         var split = new SplitRecord();
         RecordSplitter.Split(Meter with { Unwrap = [Wrapping.Gzip] }, bomb, split, 1_000_000);
-        split.Rejected.Single().Reason.ShouldBe(new Rejection("too-large", "decompressed the value has more than 1000000 bytes (maxRecordBytes)"));
+        split.Rejected.Single().Reason.ShouldBe(new Rejection("too-large", "The decompressed value exceeds the limit of 1000000 bytes (maxRecordBytes)."));
         var broken = Compressed(Encoding.UTF8.GetBytes(Value), stream => new GZipStream(stream, CompressionLevel.Optimal));
         broken.AsSpan(12, 10).Fill(0xFF);
         RecordSplitter.Split(Meter with { Unwrap = [Wrapping.Gzip] }, broken, split);
-        split.Rejected.Single().Reason.Detail.ShouldStartWith("the value begins as a compressed one and cannot be decompressed");
+        split.Rejected.Single().Reason.Detail.ShouldStartWith("The value has a compression header but cannot be decompressed");
     }
 
     /// <summary>The library has several exceptions for it; one of them is for a stream that needs a dictionary.</summary>
@@ -186,7 +186,7 @@ public class UnwrappingTests
     public void A_wrong_setting_says_what_would_be_right()
     {
         PipelineFiles.Valid(PipelineFiles.WithTopic("\"unwrap\": [\"gzip\", \"connect\"]")).Topics["T"].Unwrap.ShouldBe([Wrapping.Gzip, Wrapping.Connect]);
-        foreach (var (setting, rule) in new[] { ("\"gzp\"", "did you mean \"gzip\"?"), ("5", "or a list of these"), ("[\"gzip\",\"gzip\"]", "is named twice") })
+        foreach (var (setting, rule) in new[] { ("\"gzp\"", "Did you mean \"gzip\"?"), ("5", "or a list of these"), ("[\"gzip\",\"gzip\"]", "is listed twice") })
             PipelineReader.Read(Encoding.UTF8.GetBytes(PipelineFiles.WithTopic($"\"unwrap\": {setting}")), "p").Problems.Single().ToString()
                 .ShouldContain(rule);
     }

@@ -66,7 +66,7 @@ public abstract class MigrationConformance
         var refusal = await Should.ThrowAsync<StoreRefusedException>(OpenAsync);
         refusal.Message.ShouldContain(await UseAsync(session => ValueTask.FromResult(session.Location)));
         refusal.Message.ShouldContain("schema version 99");
-        refusal.Message.ShouldContain("Run analytics 7.3.0 or newer");
+        refusal.Message.ShouldContain("Use analytics 7.3.0 or later");
         refusal.Message.ShouldContain($"up to {Migrations.Latest}");
     }
 

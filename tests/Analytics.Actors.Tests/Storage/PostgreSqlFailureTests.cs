@@ -306,7 +306,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
             new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"postgres://postgres@127.0.0.1:{silent.Port}/postgres?connect_timeout=1"));
         var failure =
             await Should.ThrowAsync<StoreUnavailableException>(async () => await alone.OpenAsync("analytics", 4, default).AsTask().WaitAsync(NotForEver));
-        failure.Message.ShouldEndWith("no connection within 2 s");
+        failure.Message.ShouldEndWith("the connection timed out after 2 s");
         silent.Handshakes.ShouldBe(1);
 
         var several = server.Schema(schema).Replace("Host=127.0.0.1;", $"Host=127.0.0.1:{silent.Port},127.0.0.1:{server.Port};", StringComparison.Ordinal)
@@ -336,7 +336,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         address = address.Replace($":{server.Port};", $":{unused.Number};", StringComparison.Ordinal);
         await using var nowhere = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address));
         var failure = await Should.ThrowAsync<StoreUnavailableException>(async () => await nowhere.OpenAsync("analytics", 4, default));
-        failure.Message.ShouldContain($"none of its hosts can be used: 127.0.0.1:{standby.Port} is a standby; Failed to connect to 127.0.0.1");
+        failure.Message.ShouldContain($"no host is available: 127.0.0.1:{standby.Port} is a standby; Failed to connect to 127.0.0.1");
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     {
         await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().DescribeAsync(default));
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().RenewAsync(false, default));
-        refusal.Message.ShouldContain("holds no store");
+        refusal.Message.ShouldContain("No store was found");
         await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().DescribeAsync(default));
     }
 

@@ -91,15 +91,15 @@ public class GridMergeTests
             var window = DefaultTopics.Window(Realtime with { Mode = mode });
             Apply(window, 0, Row(0, 0, ("01", 50)));
             Apply(window, Hour, """{"stationId":"S1","sendTime":"2025-11-04 00:00:00"}""").Changed.ShouldBeFalse();
-            window.Context.Times.SkipReason.ShouldBe("it has no gunPower.gunNo and no value");
+            window.Context.Times.SkipReason.ShouldBe("the record has no gunPower.gunNo and no values");
             var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
-            WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record without gunPower.gunNo and a value was passed over");
+            WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record with no gunPower.gunNo and no values was skipped.");
         }
     }
 
     [Theory]
-    [InlineData("at", "\"time\": \"at\" takes its at", "\"at\" takes that of each")]
-    [InlineData("hour", "no other member looks like its time, which each row of a record has to name", "each has to name its own")]
+    [InlineData("at", "Set \"time\": \"at\" to use the field at.", "Set \"time\": \"at\" to use the timestamp of each row")]
+    [InlineData("hour", "No other field looks like a timestamp. Each row of a record must have its own timestamp.", "Each row must have its own timestamp field")]
     public void Many_rows_of_a_record_are_not_advised_to_have_its_time(string member, string ofLetter, string ofNotice)
     {
         string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", member, StringComparison.Ordinal))];
@@ -110,10 +110,10 @@ public class GridMergeTests
         Apply(window, 0, rows);
         var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
         notice.Count.ShouldBe(3);
-        notice.What.ShouldEndWith($"): \"time\": \"record\" gives all rows of a record one time; {ofNotice}");
+        notice.What.ShouldEndWith($"). With \"time\": \"record\", all rows of a record have the same timestamp. {ofNotice}");
         // A row alone may have it.
         Apply(DefaultTopics.Window(Realtime), 0, """{"gunPower":{"gunNo":["1"],"outputPowerPerGunAvg":[1]}}""").Rejected[0].Reason.Detail
-            .ShouldEndWith("\"time\": \"record\" takes that of its record");
+            .ShouldEndWith("Set \"time\": \"record\" to use the Kafka timestamp.");
     }
 
     [Fact]
@@ -139,13 +139,13 @@ public class GridMergeTests
         // Without them the last one of a name counts, and that is said.
         window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40)), Row(1, 0, ("1", 30), ("1", 40)));
-        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldEndWith("their sender has to");
+        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldEndWith("the producer must make them unique");
         // What does tell them apart is named.
         string[] rows = [.. Enumerable.Range(0, 4).Select(at => Row(at / 2, 0, ("1", at), ("2", at))[..^1] + $",\"volts\":{230 + at},\"host\":\"H{at % 2}\"}}")];
         Apply(DefaultTopics.Window(Realtime), 0, rows);
         window = DefaultTopics.Window(Realtime);
         Apply(window, 0, rows);
-        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldEndWith("\"keys\": [\"host\", \"gunPower.gunNo\"] tells them apart");
+        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldEndWith("\"keys\": [\"host\", \"gunPower.gunNo\"] to distinguish the keys");
     }
 
     [Theory]
@@ -186,12 +186,12 @@ public class GridMergeTests
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(17, 0, ("1", 30)), Row(17, 0, ("1", 40)), Row(19, 0, ("1", 40)));
         var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
-        WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record of the same time as another one was dropped for it (S1 2025-11-04 17:00): "
-            + "nothing came for the period behind it, which one of them may be of");
-        WindowWarnings.Format(1, "were the first").ShouldBe("1 record was the first");
+        WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record was dropped in favor of another record with the same timestamp "
+            + "(S1 2025-11-04 17:00). The next period has no row, so one of these rows may belong to it.");
+        WindowWarnings.Format(1, "were the first").ShouldBe("1 record was the first.");
         // On a Sunday night it may be the clock.
         Apply(window, 0, Row(5 * 24 + 2, 0, ("1", 30)), Row(5 * 24 + 2, 0, ("1", 40)));
-        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldContain("summer time");
+        window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldContain("daylight saving time");
     }
 
     /// <summary>Against a table from which each record first takes what lies between its first hour and its last.</summary>
@@ -309,7 +309,7 @@ public class GridMergeTests
         Apply(window, 0, Row(0, 0, ("1", power)), Row(1, 0, ("1", power)));
         var notices = window.Context.Times.TakeWarnings();
         notices.Describe("S2").Any(notice => notice.Kind == "other-unit").ShouldBe(isTold);
-        notices.UnitHint.ShouldBe(isTold ? "50000 where others have 50 at most" : null);
+        notices.UnitHint.ShouldBe(isTold ? "50000, but other stations reached at most 50" : null);
     }
 
     [Fact]

@@ -59,7 +59,7 @@ public class WindowBadInputTests
             """), NowMs, NowMs);
         var reason = change.Rejected.ShouldHaveSingleItem().Reason;
         reason.Code.ShouldBe("bad-time");
-        reason.Detail.ShouldStartWith("date: \"05/11/2025\" is no time, or could be several");
+        reason.Detail.ShouldStartWith("date: \"05/11/2025\" is not a valid timestamp or is ambiguous");
         System.Text.Encoding.UTF8.GetString(window.Shape()!.GetJson("date").Span).ShouldBe("""["2025-11-06",20251107,"",""]""");
         // A date of the same list tells which one is the day.
         window.Apply(DefaultTopics.Items("""{"calendar":[{"date":"05/11/2025"},{"date":"13/11/2025"}]}"""), NowMs, NowMs).Rejected.ShouldBeEmpty();

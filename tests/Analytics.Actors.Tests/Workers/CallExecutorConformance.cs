@@ -65,7 +65,7 @@ public abstract class CallExecutorConformance : IAsyncLifetime
         Encoding.UTF8.GetString(all[0].Outcome.Json.Span).ShouldBe("""{"n":1}""");
         all[0].Outcome.DurationMs.ShouldBe(20);
         all[1].Outcome.Reason.ShouldContain("it is broken");
-        all[3].Outcome.Reason.ShouldBe("the module returned something that is not a JSON object");
+        all[3].Outcome.Reason.ShouldBe("the module result is not a JSON object");
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public abstract class CallExecutorConformance : IAsyncLifetime
         Time.Advance(TimeSpan.FromMilliseconds(500));
         var answer = answers.All.ShouldHaveSingleItem().ShouldBeOfType<CallReturned>();
         answer.Releases.ShouldBeFalse();
-        answer.Outcome.ShouldBe(new CallOutcome(CallOutcomeKind.Timeout, default, "no answer within 30000 ms") { DurationMs = 30_000 });
+        answer.Outcome.ShouldBe(new CallOutcome(CallOutcomeKind.Timeout, default, "timed out after 30000 ms") { DurationMs = 30_000 });
         await Asked.WaitUntil(asked => asked.SequenceEqual(["a"]));
         Pool.Stuck.ShouldBe([("m", "a", 30.499)]);
         Pool.RunningCount.ShouldBe(1);

@@ -37,7 +37,7 @@ internal sealed class FakeWorker(IWorkerListener listener, TimeProvider time) : 
     public void Fail(string text)
     {
         Reply(WorkerReply.Failed, default, text);
-        End("it ended by itself");
+        End("the process exited with code 0");
     }
 
     public void Complete(string station, string? json = "{}") => Reply(json is null ? WorkerReply.Nothing : WorkerReply.Result, Take(station), json ?? "");

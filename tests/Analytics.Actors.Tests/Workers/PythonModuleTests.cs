@@ -75,8 +75,8 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("tariff_tabel", "there is no tariff_tabel.py in", "but tariff_table.py")]
-    [InlineData("tensorflow_of_nobody", "was asked: install it there", "code.pythons")]
+    [InlineData("tariff_tabel", "tariff_tabel.py was not found in", "Did you mean tariff_table.py?")]
+    [InlineData("tensorflow_of_nobody", "install the package for", "code.pythons")]
     public async Task A_file_beside_the_module_that_is_called_almost_so_is_named(string import, string said, string named)
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "tariff_table.py"), "");
@@ -89,15 +89,15 @@ public sealed class PythonModuleTests : IAsyncLifetime
     public async Task None_is_no_result() => (await CallAsync(Load("def f(station_id, module_input):\n    pass\n"))).ShouldBeNull();
 
     [Theory]
-    [InlineData("return {'a': map(float, [1]), 'b': float('nan')}", "TypeError: the module returned a map somewhere in its result, which is no JSON")]
-    [InlineData("return 5", "TypeError: the module returned an int; it must be a dict, a dataclass, or None for no result")]
-    [InlineData("return {'a': object()}", "TypeError: the module returned an object somewhere in its result, which is no JSON")]
-    [InlineData("return {'a': '\\ud800'}", "ValueError: a holds a text with half a surrogate pair")]
+    [InlineData("return {'a': map(float, [1]), 'b': float('nan')}", "TypeError: the module's result contains a map, which is not JSON serializable")]
+    [InlineData("return 5", "TypeError: the module returned an int. Return a dict, a dataclass, or None for no result")]
+    [InlineData("return {'a': object()}", "TypeError: the module's result contains an object, which is not JSON serializable")]
+    [InlineData("return {'a': '\\ud800'}", "ValueError: a contains a string with an unpaired surrogate")]
     [InlineData("return {}['gone']", "KeyError: 'gone' (m.py:2, in f)")]
     [InlineData("import sys; sys.exit(3)", "SystemExit: 3 (m.py:2, in f)")]
     [InlineData("raise ValueError('two\\nlines')", "ValueError: two lines (m.py:2, in f)")]
-    [InlineData("a = []; a.append(a); return {'a': a}", "ValueError: a is deeper than 64 levels")]
-    [InlineData("import sys; sys.setrecursionlimit(10 ** 7); a = {}; a['a'] = a; return a", "ValueError: a is deeper than 64 levels")]
+    [InlineData("a = []; a.append(a); return {'a': a}", "ValueError: a is nested more than 64 levels deep")]
+    [InlineData("import sys; sys.setrecursionlimit(10 ** 7); a = {}; a['a'] = a; return a", "ValueError: a is nested more than 64 levels deep")]
     public async Task What_goes_wrong_in_a_call_is_one_line_with_the_users_own_place(string body, string expected)
     {
         var module = Load($"def f(station_id, module_input):\n    {body}\n");
@@ -111,9 +111,9 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("import nothing_like_this\ndef f(a, b): pass", "ModuleNotFoundError: No module named 'nothing_like_this' (m.py:1, in <module>)")]
     [InlineData("def f(a b): pass", "(m.py:1)")]
     [InlineData("def g(a, b): pass", "AttributeError: m has no f; there is g")]
-    [InlineData("f = 5", "TypeError: m:f is no function")]
+    [InlineData("f = 5", "TypeError: m:f is not a function")]
     [InlineData("def f(a): pass", "cannot be called with (station_id, module_input)")]
-    [InlineData("import os\nos._exit(7)", "it ended with exit code 7")]
+    [InlineData("import os\nos._exit(7)", "the process exited with code 7")]
     public async Task What_cannot_be_loaded_is_told_with_the_reason(string code, string expected) =>
         (await LoadAsync(code)).ShouldNotBeNull().ShouldContain(expected);
 
@@ -132,7 +132,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     public async Task A_function_is_one_that_the_file_itself_has()
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "m.py"), "import os\n");
-        (await Make("python:m:os.getenv").Workers.LoadAsync().WaitAsync(Limit)).ShouldNotBeNull().ShouldContain("os is a module");
+        (await Make("python:m:os.getenv").Workers.LoadAsync().WaitAsync(Limit)).ShouldNotBeNull().ShouldContain("os is an imported module");
     }
 
     [Fact]
@@ -142,10 +142,10 @@ public sealed class PythonModuleTests : IAsyncLifetime
             "import dataclasses\nfrom typing import Optional\n@dataclasses.dataclass\nclass S:\n    hours: int\n    price: float = 0.5\n    name: "
                 + "Optional[str] = None\ndef f(s, i, settings: S): return dataclasses.asdict(settings)\n";
         (await CallAsync(Load(Code, """{"hours": 3, "price": 1}"""))).ShouldBe("""{"hours":3,"price":1.0,"name":null}""");
-        (await LoadAsync(Code)).ShouldBe("SettingsError: settings.hours: is missing; it must be a whole number");
-        (await LoadAsync(Code, """{"hours": "3"}""")).ShouldBe("SettingsError: settings.hours: must be a whole number");
-        (await LoadAsync(Code, """{"hour": 3}""")).ShouldBe("SettingsError: settings.hour: the module knows no such setting; did you mean \"hours\"?");
-        (await LoadAsync("def f(a, b): pass\n", """{"hours": 3}""")).ShouldNotBeNull().ShouldContain("takes none");
+        (await LoadAsync(Code)).ShouldBe("SettingsError: settings.hours: is required and must be an integer");
+        (await LoadAsync(Code, """{"hours": "3"}""")).ShouldBe("SettingsError: settings.hours: must be an integer");
+        (await LoadAsync(Code, """{"hour": 3}""")).ShouldBe("SettingsError: settings.hour: unknown setting. Did you mean \"hours\"?");
+        (await LoadAsync("def f(a, b): pass\n", """{"hours": 3}""")).ShouldNotBeNull().ShouldContain("does not accept settings");
         (await CallAsync(
             Load("import dataclasses\n@dataclasses.dataclass\nclass S:\n    kinds: dict\n    n: int = 1\ndef f(s, i, settings: S): return settings\n"))).ShouldBe("""{"kinds":{"00":"peak"},"n":1}""");
         (await CallAsync(Load("def f(s, i, settings): return settings\n", """{"any": [1]}"""))).ShouldBe("""{"any":[1]}""");
@@ -158,9 +158,9 @@ public sealed class PythonModuleTests : IAsyncLifetime
             "from __future__ import annotations\nimport dataclasses, enum\nclass M(enum.Enum):\n    A = 'a'\n@dataclasses.dataclass\nclass S:\n    mode: "
                 + "M\ndef f(s, i: OnlyForCheckers, settings: S): return {'mode': settings.mode}\n";
         (await CallAsync(Load(Code, """{"mode": "a"}"""))).ShouldBe("""{"mode":"a"}""");
-        (await LoadAsync(Code, """{"mode": "secret"}""")).ShouldBe("SettingsError: settings.mode: must be something that M can be made of");
+        (await LoadAsync(Code, """{"mode": "secret"}""")).ShouldBe("SettingsError: settings.mode: cannot be converted to M");
         (await LoadAsync("from __future__ import annotations\ndef f(s, i, settings: Gone): return {}\n")).ShouldNotBeNull()
-            .ShouldContain("means nothing when the module runs");
+            .ShouldContain("cannot resolve the type annotation");
     }
 
     [Fact]
@@ -215,7 +215,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
         var hanging = CallAsync(module, "hangs");
         await Task.WhenAll(Enumerable.Range(0, 7).Select(number => CallAsync(module, $"{number}")));
         clock.Advance(TimeSpan.FromSeconds(5));
-        (await Should.ThrowAsync<ModuleCallException>(() => hanging)).Message.ShouldBe("no answer within 5000 ms");
+        (await Should.ThrowAsync<ModuleCallException>(() => hanging)).Message.ShouldBe("timed out after 5000 ms");
         (await CallAsync(module, "after")).ShouldBe("""{"id":"after"}""");
         warnings.ShouldBeEmpty();
     }
@@ -234,7 +234,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
         var hanging = CallAsync(module, "hangs");
         await EventuallyAsync(() => log.Texts.Any(text => text.Contains("call started", StringComparison.Ordinal)));
         clock.Advance(TimeSpan.FromSeconds(5));
-        (await Should.ThrowAsync<ModuleCallException>(() => hanging)).Message.ShouldBe("no answer within 5000 ms");
+        (await Should.ThrowAsync<ModuleCallException>(() => hanging)).Message.ShouldBe("timed out after 5000 ms");
 
         // Other calls run in the process when it is killed, one second after the timeout.
         var others = Enumerable.Range(0, 40).Select(number => CallAsync(module, $"{number}")).ToList();

@@ -149,7 +149,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[1].Complete("a");
         workers[1].Calls.ShouldBe(["poison"]);
         workers[1].End("signal 11");
-        answers.ShouldBe(["a: Result", "poison: Error its worker process died: signal 11"]);
+        answers.ShouldBe(["a: Result", "poison: Error the worker process died: signal 11"]);
         workers[2].Ready();
         workers[2].Calls.ShouldBe(["c"]);
         workers[2].Complete("c");
@@ -222,7 +222,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
 
         workers.Count.ShouldBe(5);
         answers.Count.ShouldBe(20);
-        answers[^1].ShouldEndWith("die one after the other: signal 11");
+        answers[^1].ShouldEndWith("keep crashing: signal 11");
     }
 
     [Fact]
@@ -236,11 +236,11 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[0].HasEnd.ShouldBeFalse();
         workers[0].Complete("a");
         workers[0].HasEnd.ShouldBeTrue();
-        workers[0].End("it ended by itself");
+        workers[0].End("the process exited with code 0");
         workers[^1].Ready();
         workers[^1].Complete("b");
         answers.ShouldBe(["a: Result", "b: Result"]);
-        warnings.ShouldHaveSingleItem().ShouldContain("is replaced");
+        warnings.ShouldHaveSingleItem().ShouldContain("is being replaced");
     }
 
     [Fact]
@@ -256,7 +256,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         Pass(TimeSpan.FromSeconds(1.1));
         workers[0].IsKilled.ShouldBeTrue();
         workers[0].End("signal 9");
-        answers.ShouldBe(["greedy: Error its worker process died for want of memory: signal 9"]);
+        answers.ShouldBe(["greedy: Error the worker process ran out of memory: signal 9"]);
         workers[1].Ready();
         workers[1].Calls.ShouldBe(["b"]);
     }
@@ -268,7 +268,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         Call("greedy");
         workers[0].Ready();
         workers[0].End("signal 9", WorkerExit.Memory);
-        answers.ShouldBe(["greedy: Error its worker process died for want of memory: signal 9"]);
+        answers.ShouldBe(["greedy: Error the worker process ran out of memory: signal 9"]);
         Call("beside", "greedy");
         workers[1].Ready();
         workers[1].End("signal 9", WorkerExit.Memory);
@@ -276,7 +276,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[2].Calls.ShouldBe(["beside"]);
         workers[2].Complete("beside");
         workers[2].End("signal 9", WorkerExit.Memory);
-        answers[1..].ShouldBe(["beside: Result", "greedy: Error its worker process died for want of memory: signal 9"]);
+        answers[1..].ShouldBe(["beside: Result", "greedy: Error the worker process ran out of memory: signal 9"]);
     }
 
     [Fact]
