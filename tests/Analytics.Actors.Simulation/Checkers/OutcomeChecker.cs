@@ -61,7 +61,8 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
     private string? FindMismatch(in ExpectedOutcome debt, Answer answer)
     {
         // The module went with a later version.
-        if (debt.Module == Workload.Extra && answer.Reason.StartsWith("the module was removed", StringComparison.Ordinal) && IsOutdated(debt.BatchId)) return null;
+        if (debt.Module == Workload.Extra && answer.Reason.StartsWith("the module was removed", StringComparison.Ordinal) && IsOutdated(debt.BatchId))
+            return null;
         // Whether it was paused or forgotten then is the steering checker's affair.
         var isOrder = debt.BatchId.StartsWith(Workload.Orders, StringComparison.Ordinal);
         var before = debt.Module == Workload.Second && !isOrder ? Workload.First : debt.Module == Workload.Third ? Workload.Second : null;

@@ -123,7 +123,7 @@ public class AccessConfigurationTests
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"jwks\": \"https://i/k\" }", "http.jwt.audience", "", "the audience of the tokens")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\" }", "http.jwt.jwks", "", "\"keyFile\"")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"http://i/k\" }", "http.jwt.jwks", "http://i/k", "https")]
-    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"/no/such/file\" }", "http.jwt.jwks", "/no/such/file", "cannot be read")]
+    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"/no/such/file\" }", "http.jwt.jwks", "/no/such/file", "cannot read the file")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"hunter2\" }", "http.jwt.key", "***", "at least 32 bytes")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"-----BEGIN PRIVATE KEY-----hunter2\" }", "http.jwt.key", "***",
         "only the issuer may have")]
@@ -133,7 +133,8 @@ public class AccessConfigurationTests
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"kee\": \"hunter2\", \"jwks\": \"https://i/k\" }", "http.jwt.kee", "***", "unknown key")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"https://i/k\", \"steer\": \"analytics:read\" }", "http.jwt.steer",
         "analytics:read", "must differ")]
-    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"https://i/k\", \"read\": \"a b\" }", "http.jwt.read", "a b", "without whitespace")]
+    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"jwks\": \"https://i/k\", \"read\": \"a b\" }", "http.jwt.read", "a b",
+        "without whitespace")]
     [InlineData("\"cors\": { }", "http.cors.origins", "", "a list of origins")]
     [InlineData("\"cors\": { \"origins\": [\"https://a.example.org/\"] }", "http.cors.origins[0]", "https://a.example.org/", "scheme://host")]
     [InlineData("\"cors\": { \"origins\": [\"*\"] }", "http.cors.origins", "[...]", "when authentication is disabled")]

@@ -34,7 +34,8 @@ public class ConfigurationPlanTests
     [InlineData("\"window\": 3", "\"window\": 3, \"ttl\": \"1h\"", "entries older than the ttl are dropped")]
     [InlineData("\"window\": 3", "\"window\": 3, \"time\": \"at\"", "applies to new records")]
     [InlineData("\"mode\": \"append\", \"window\": 3, \"shape\": \"fields\", \"fields\": [\"a\"]",
-        "\"mode\": \"second\", \"window\": 3, \"shape\": { \"kind\": \"orders\", \"member\": \"car_order\" }", "windows are cleared, because their type changes")]
+        "\"mode\": \"second\", \"window\": 3, \"shape\": { \"kind\": \"orders\", \"member\": \"car_order\" }",
+        "windows are cleared, because their type changes")]
     public void What_changes_windows_routes_nothing_otherwise(string old, string changed, string effect)
     {
         var plan = Plan(Text(Topic.Replace(old, changed, StringComparison.Ordinal), Module));
@@ -85,7 +86,8 @@ public class ConfigurationPlanTests
 
     [Theory]
     [InlineData("\"external\": true", "modules that depend on m receive its results directly, and the results of other producers (external) from Kafka")]
-    [InlineData("\"scope\": \"global\", \"triggers\": false", "consumed if an enabled module depends on m, because every station receives its records (scope \"global\")")]
+    [InlineData("\"scope\": \"global\", \"triggers\": false",
+        "consumed if an enabled module depends on m, because every station receives its records (scope \"global\")")]
     [InlineData("\"station\": \"id\"", "consumed if an enabled module depends on m, because the topic's declared record format differs from the upload format")]
     public void A_plan_says_how_results_come_to_those_who_build_on_them(string output, string effect)
     {

@@ -266,7 +266,8 @@ public class DeadLetterTests
         var letter = DeadLetter.Of(new SourcePartition(topic, 0, 0), 1, 0, "S1", new Rejection(reason, ""), new byte[3], 0) with { Form = form };
         if (says is null) DeadLetterReplay.FindObstacle(letter, pipeline).ShouldBeNull();
         else DeadLetterReplay.FindObstacle(letter, pipeline).ShouldNotBeNull().ShouldContain(says);
-        if (says is null) DeadLetterReplay.FindObstacle(letter with { Length = 70_000 }, pipeline).ShouldNotBeNull().ShouldContain("3 of its 70000 bytes");
+        if (says is null) DeadLetterReplay.FindObstacle(letter with { Length = 70_000 }, pipeline).ShouldNotBeNull()
+            .ShouldContain("3 of the record's 70000 bytes");
     }
 
     [Fact]

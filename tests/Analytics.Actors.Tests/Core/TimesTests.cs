@@ -90,7 +90,8 @@ public class TimesTests
         node.Calls.Count.ShouldBe(2);
         var noticed = node.Events.OfType<WarningsRaised>().ToList();
         noticed.Count.ShouldBe(4);
-        Core.Windows.Validation.WindowWarnings.Format(4_000, noticed[0].Notices.Describe("S1").Single().What).ShouldBe("4,000 records older than the ttl of 1h were skipped.");
+        Core.Windows.Validation.WindowWarnings.Format(4_000, noticed[0].Notices.Describe("S1").Single().What)
+            .ShouldBe("4,000 records older than the ttl of 1h were skipped.");
     }
 
     private static CoreNode GridNode(string ofPipeline, string ofTopic) => new($$"""

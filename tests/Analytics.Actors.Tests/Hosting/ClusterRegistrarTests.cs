@@ -106,7 +106,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         await database.FenceNodeAsync("node-1", "ann", default);
         node.Report(new ClusterEvent("fenced", "node-1", new ShardId(0), null, "", ""));
         await BeatAsync();
-        (await node.Dismissed).ShouldMatch("^the node \"node-1\" was declared down by ann at 2025-05-01 08:00:0[0-9]Z$");
+        (await node.Dismissed).ShouldMatch("^Node \"node-1\" was declared down by ann at 2025-05-01 08:00:0[0-9]Z[.]$");
         await node.LeaveAsync("");
         (await database.ReadNodesAsync(default)).Single().Entry.State.ShouldBe(NodeState.Down);
         (await EventsAsync()).Select(happened => happened.Kind).ShouldBe(["joined", "down"], "it tells nothing in the name of a node that is down");

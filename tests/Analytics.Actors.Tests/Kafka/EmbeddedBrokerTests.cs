@@ -10,14 +10,14 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
 {
     [Theory]
     [InlineData("down", "expected: down N")]
-    [InlineData("down 2", "broker is 2: must be a number from 1 to 1")]
-    [InlineData("up x", "broker is x: must be a number from 1 to 1")]
-    [InlineData("rtt 1 -5", "MS is -5: must be a number from 0 to 600000")]
+    [InlineData("down 2", "broker must be a number from 1 to 1, but is \"2\"")]
+    [InlineData("up x", "broker must be a number from 1 to 1, but is \"x\"")]
+    [InlineData("rtt 1 -5", "MS must be a number from 0 to 600000, but is \"-5\"")]
     [InlineData("errors Produce", "expected: errors API CODE...")]
-    [InlineData("errors Prod NotLeaderForPartition", "API is Prod: must be one of Produce, Fetch")]
+    [InlineData("errors Prod NotLeaderForPartition", "unknown API \"Prod\". Use one of: Produce, Fetch")]
     [InlineData("errors Produce Whatever", "unknown CODE \"Whatever\". Use a numeric Kafka error code or one of: None, OffsetOutOfRange")]
     [InlineData("topic a", "expected: topic NAME PARTITIONS")]
-    [InlineData("explode", "unknown command explode; commands are: down N, up N")]
+    [InlineData("explode", "unknown command \"explode\". Available commands: down N, up N")]
     public void A_wrong_command_is_answered_with_what_is_right(string line, string answer)
     {
         var answers = new StringWriter();

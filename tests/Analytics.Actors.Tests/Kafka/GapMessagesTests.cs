@@ -21,5 +21,6 @@ public sealed class GapMessagesTests
     /// <summary>A log that lost its end grows again, past where it was read to.</summary>
     [Fact]
     public void A_position_beyond_the_end_of_then_may_be_within_the_log_of_today() =>
-        GapMessages.Explain(GapReason.BeyondEnd, new LogRange(0, 990)).ShouldBe("beyond the end: the stored offset is past the end of the log, which has offsets 0 to 990");
+        GapMessages.Explain(GapReason.BeyondEnd, new LogRange(0, 990))
+            .ShouldBe("beyond the end: the stored offset is past the end of the log, which has offsets 0 to 990");
 }

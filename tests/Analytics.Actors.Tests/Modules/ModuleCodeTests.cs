@@ -70,7 +70,7 @@ public sealed class ModuleCodeTests : IDisposable
 
     [Theory]
     [InlineData("""{ "topics": ["T"], "settings": { "a": 1 } }""", "settings", "only to a module with \"code\"")]
-    [InlineData("""{ "topics": ["T"], "code": "csharp:M.dll#M", "python": "torch" }""", "python", "in Python")]
+    [InlineData("""{ "topics": ["T"], "code": "csharp:M.dll#M", "python": "torch" }""", "python", "is Python")]
     [InlineData("""{ "topics": ["T"], "code": "python:m:f", "settings": [1] }""", "settings", "must be an object")]
     public void What_belongs_to_code_alone_is_refused_without_it(string module, string key, string rule)
     {

@@ -45,7 +45,7 @@ public class StudyTests
     {
         var page = await MeasuredDay.PageAsync(Request.Data, Request.Pipeline);
         page.ShouldContain("SCHEDULE-STATION-REALTIME-DATA:0:6");
-        foreach (var chart in new[] { "Solar power, kW", "Load, kW", "Battery, kW", "Price of a kWh" }) page.ShouldContain($"<h2>{chart}");
+        foreach (var chart in new[] { "Solar power, kW", "Load, kW", "Battery, kW", "Price per kWh" }) page.ShouldContain($"<h2>{chart}");
         // A row for each hour, and the head.
         page.Split("<tr>").Length.ShouldBe(27);
     }

@@ -100,7 +100,8 @@ public class WrongPipelineTests
             "{...}", "shape \"devices\" requires mode \"device\""),
         ("columns that merge", PipelineFiles.WithTopic("\"mode\": \"merge\", \"shape\": { \"kind\": \"columns\", \"list\": \"a\" }, \"fields\": [\"x\"]"),
             "topics.T.shape", "{...}", "If each record contains one element, set \"envelope\""),
-        ("order of a global record", PipelineFiles.WithTopic("\"scope\": \"global\", \"orderBy\": \"t\""), "topics.T.orderBy", "t", "each record is a single item"),
+        ("order of a global record", PipelineFiles.WithTopic("\"scope\": \"global\", \"orderBy\": \"t\""), "topics.T.orderBy", "t",
+            "each record is a single item"),
         ("field of an unknown type", PipelineFiles.WithTopic("\"fields\": [{ \"from\": \"a\", \"type\": \"numbr\" }]"), "topics.T.fields[0].type", "numbr",
             "Did you mean \"number\"?"),
         ("period without grid", PipelineFiles.WithTopic("\"period\": \"1h\""), "topics.T.period", "1h", "applies only to shape \"grid\""),
@@ -111,7 +112,8 @@ public class WrongPipelineTests
         ("second with fields", PipelineFiles.WithTopic("\"mode\": \"second\", \"shape\": \"fields\""), "topics.T.shape", "fields", "mode \"second\" needs"),
         ("unknown mode", PipelineFiles.WithTopic("\"mode\": \"apend\""), "topics.T.mode", "apend", "Did you mean \"append\"?"),
         ("unknown fill", PipelineFiles.WithTopic("\"pad\": true, \"fill\": \"lineal\""), "topics.T.fill", "lineal", "Did you mean \"linear\"?"),
-        ("fill with nothing to fill", PipelineFiles.WithTopic("\"fill\": \"linear\""), "topics.T.fill", "linear", "applies only to shape \"grid\", or to shape \"fields\""),
+        ("fill with nothing to fill", PipelineFiles.WithTopic("\"fill\": \"linear\""), "topics.T.fill", "linear",
+            "applies only to shape \"grid\", or to shape \"fields\""),
         ("empty station path", PipelineFiles.WithTopic("\"station\": \"\""), "topics.T.station", "", "1 to 256 characters"),
         ("station path with an empty member", PipelineFiles.WithTopic("\"station\": [\"a\", \"head..id\"]"), "topics.T.station[1]", "head..id",
             "without empty segments"),
@@ -120,7 +122,8 @@ public class WrongPipelineTests
         ("field named twice", PipelineFiles.WithTopic("\"fields\": [\"a\", \"a\"]"), "topics.T.fields[1]", "a", "two members \"a\""),
         ("field renamed onto another", PipelineFiles.WithTopic("\"fields\": [\"a\", { \"from\": \"b\", \"as\": \"a\" }]"), "topics.T.fields[1]", "{...}",
             "two members \"a\""),
-        ("field without source", PipelineFiles.WithTopic("\"fields\": [{ \"as\": \"a\" }]"), "topics.T.fields[0].from", "", "exactly one of \"from\" and \"indexOf\""),
+        ("field without source", PipelineFiles.WithTopic("\"fields\": [{ \"as\": \"a\" }]"), "topics.T.fields[0].from", "",
+            "exactly one of \"from\" and \"indexOf\""),
         ("unknown start", PipelineFiles.WithTopic("\"start\": \"newest\""), "topics.T.start", "newest", "must be \"latest\", \"earliest\""),
         ("start at no group", PipelineFiles.WithTopic("\"start\": \"group:\""), "topics.T.start", "group:", "\"group:NAME\""),
         ("start at no time", PipelineFiles.WithTopic("\"start\": \"timestamp:yesterday\""), "topics.T.start", "timestamp:yesterday", "\"timestamp:TIME\""),
@@ -286,7 +289,7 @@ public class WrongPipelineTests
         var run = PipelineFiles.Check(pipeline);
         run.ExitCode.ShouldBe(0);
         run.Error.TrimEnd()
-            .ShouldBe($"{run.File}: modules.m: warning: enabled, without \"code\", and none of the built-in modules: it answers nothing (no-code)");
+            .ShouldBe($"{run.File}: modules.m: warning: the module is enabled but has no \"code\" and is not built in, so it returns no results (no-code)");
         run.Output.ShouldContain("no problems");
     }
 

@@ -44,7 +44,8 @@ public class SameMeaningTests
 
     [Theory]
     [InlineData("1.734e18", "stationId: 1.734e18 is not a valid id: a number with an exponent may have lost digits. Send the id as a string.")]
-    [InlineData("1734000000000000001.0", "stationId: 1734000000000000001.0 is not a valid id: a floating-point number of this length has lost digits. Send the id as a string.")]
+    [InlineData("1734000000000000001.0",
+        "stationId: 1734000000000000001.0 is not a valid id: a floating-point number of this length has lost digits. Send the id as a string.")]
     [InlineData("0.0", "stationId: 0.0 is not a valid id: 0 represents a missing id.")]
     [InlineData("\"CP\\u00011\"", "stationId: \"CP\\u00011\" is not a valid id: it contains control characters.")]
     [InlineData("\"CP\\ud83d\"", "stationId: \"CP\uFFFD\" is not a valid id: it contains a corrupted character.")]

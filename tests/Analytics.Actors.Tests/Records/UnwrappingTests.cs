@@ -186,7 +186,8 @@ public class UnwrappingTests
     public void A_wrong_setting_says_what_would_be_right()
     {
         PipelineFiles.Valid(PipelineFiles.WithTopic("\"unwrap\": [\"gzip\", \"connect\"]")).Topics["T"].Unwrap.ShouldBe([Wrapping.Gzip, Wrapping.Connect]);
-        foreach (var (setting, rule) in new[] { ("\"gzp\"", "Did you mean \"gzip\"?"), ("5", "or a list of these"), ("[\"gzip\",\"gzip\"]", "is listed twice") })
+        foreach (var (setting, rule) in new[] { ("\"gzp\"", "Did you mean \"gzip\"?"), ("5", "or a list of these"), ("[\"gzip\",\"gzip\"]",
+            "is listed twice") })
             PipelineReader.Read(Encoding.UTF8.GetBytes(PipelineFiles.WithTopic($"\"unwrap\": {setting}")), "p").Problems.Single().ToString()
                 .ShouldContain(rule);
     }

@@ -99,7 +99,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
         var (store, before) = await OpenAsync();
         await store.TakeOverAsync(Zero, "node", default);
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().RenewAsync(false, default));
-        refusal.Message.ShouldContain("stop the nodes first");
+        refusal.Message.ShouldContain("Stop them first");
         (await Administration().DescribeAsync(default)).StoreId.ShouldBe(before.StoreId);
         (await store.TakeOverAsync(Zero, "node", default)).Epoch.ShouldBe(new Epoch(2));
     }
@@ -132,7 +132,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
 
         backup.Position = 0;
         (await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().RestoreAsync(backup, default))).Message.ShouldContain(
-            "stop the nodes first");
+            "Stop them first");
         (await store.CommitAsync([Checkpoint(Zero, epoch, 3)], default)).ShouldBe([CheckpointOutcome.Committed]);
         await CloseAsync();
         backup.Position = 0;

@@ -99,7 +99,7 @@ public class EntryWindowTests
         var window = DefaultTopics.Window(Meter);
         var change = window.Apply(DefaultTopics.Items("""{"meterPower":"twelve"}""", """{"meterPower":null}""", """{"meterPower":{}}""", "7"), NowMs, NowMs);
         change.Rejected.Select(item => (item.Index, item.Reason.Code)).ShouldBe([(0, "wrong-type"), (2, "wrong-type"), (3, "item-not-object")]);
-        change.Rejected[0].Reason.Detail.ShouldStartWith("meterPower is text where a number is due: \"");
+        change.Rejected[0].Reason.Detail.ShouldStartWith("meterPower is a string, but a number is expected. Value: \"");
         change.Changed.ShouldBeTrue();
     }
 

@@ -99,7 +99,8 @@ public class GridMergeTests
 
     [Theory]
     [InlineData("at", "Set \"time\": \"at\" to use the field at.", "Set \"time\": \"at\" to use the timestamp of each row")]
-    [InlineData("hour", "No other field looks like a timestamp. Each row of a record must have its own timestamp.", "Each row must have its own timestamp field")]
+    [InlineData("hour", "No other field looks like a timestamp. Each row of a record must have its own timestamp.",
+        "Each row must have its own timestamp field")]
     public void Many_rows_of_a_record_are_not_advised_to_have_its_time(string member, string ofLetter, string ofNotice)
     {
         string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", member, StringComparison.Ordinal))];

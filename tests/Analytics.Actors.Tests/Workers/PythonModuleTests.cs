@@ -110,7 +110,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [Theory]
     [InlineData("import nothing_like_this\ndef f(a, b): pass", "ModuleNotFoundError: No module named 'nothing_like_this' (m.py:1, in <module>)")]
     [InlineData("def f(a b): pass", "(m.py:1)")]
-    [InlineData("def g(a, b): pass", "AttributeError: m has no f; there is g")]
+    [InlineData("def g(a, b): pass", "AttributeError: m has no attribute f. Available functions: g")]
     [InlineData("f = 5", "TypeError: m:f is not a function")]
     [InlineData("def f(a): pass", "cannot be called with (station_id, module_input)")]
     [InlineData("import os\nos._exit(7)", "the process exited with code 7")]
@@ -240,7 +240,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
         var others = Enumerable.Range(0, 40).Select(number => CallAsync(module, $"{number}")).ToList();
         await EventuallyAsync(() => log.Texts.Count(text => text.Contains("call started", StringComparison.Ordinal)) > 1);
         clock.Advance(TimeSpan.FromSeconds(1));
-        await EventuallyAsync(() => warnings.Any(warning => warning.Contains("its call for station hangs still ran", StringComparison.Ordinal)));
+        await EventuallyAsync(() => warnings.Any(warning => warning.Contains("its call for station hangs was still running", StringComparison.Ordinal)));
         await File.WriteAllTextAsync(Path.Combine(folder, "released"), "");
         (await Task.WhenAll(others)).ShouldBe(Enumerable.Range(0, 40).Select(number => $$"""{"id":"{{number}}"}"""));
         (await CallAsync(module, "after")).ShouldBe("""{"id":"after"}""");
