@@ -127,7 +127,8 @@ public class AccessConfigurationTests
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"hunter2\" }", "http.jwt.key", "***", "at least 32 bytes")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"-----BEGIN PRIVATE KEY-----hunter2\" }", "http.jwt.key", "***",
         "only the issuer may have")]
-    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"-----BEGIN PUBLIC KEY-----hunter2\" }", "http.jwt.key", "***", "cannot be read")]
+    [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"key\": \"-----BEGIN PUBLIC KEY-----hunter2\" }", "http.jwt.key", "***",
+        "the PEM data is invalid")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"keyFile\": \"/no/such/file\" }", "http.jwt.keyFile", "***",
         "cannot read the file /no/such/file")]
     [InlineData("\"jwt\": { \"issuer\": \"i\", \"audience\": \"a\", \"kee\": \"hunter2\", \"jwks\": \"https://i/k\" }", "http.jwt.kee", "***", "unknown key")]

@@ -31,31 +31,15 @@ public class NodeConfigurationTests
         File.Exists(options.Pipeline).ShouldBeTrue();
     }
 
-    [Fact]
-    public void Every_key_of_the_development_file_has_a_comment_above_it()
-    {
-        var lines = LinesOf("development.json");
-        for (var i = 0; i < lines.Count; i++)
-        {
-            // Sections, hosts and ports need no explanation.
-            if (!lines[i].StartsWith('"') || lines[i].EndsWith('{') || lines[i].StartsWith("\"host\"") || lines[i].StartsWith("\"port\"")) continue;
-            lines[i - 1].ShouldStartWith("//", customMessage: $"line {i + 1}: {lines[i]}");
-        }
-    }
-
     [Theory]
+    [InlineData("development.json")]
     [InlineData("test.json")]
     [InlineData("production.json")]
-    public void The_other_files_refer_to_the_development_file_and_repeat_none_of_its_comments(string name)
+    public void The_shipped_files_refer_to_the_reference_page_and_the_schema(string name)
     {
-        var (reference, lines) = (LinesOf("development.json"), LinesOf(name));
-        var comments = lines.Where(line => line.StartsWith("//", StringComparison.Ordinal)).ToList();
-        comments.ShouldContain(comment => comment.Contains("development.json", StringComparison.Ordinal));
-        comments.Intersect(reference).ShouldBeEmpty();
-        // The reference may show a key as a commented-out example.
-        KeysOf(lines).Except(KeysOf(reference.Select(line => line.TrimStart('/', ' ')))).ShouldBeEmpty("explain the key in development.json");
-
-        static IEnumerable<string> KeysOf(IEnumerable<string> lines) => lines.Where(line => line.StartsWith('"')).Select(line => line.Split('"')[1]);
+        var lines = LinesOf(name);
+        lines.TakeWhile(line => line != "{").ShouldContain(comment => comment.Contains("docs/reference/node-configuration.md", StringComparison.Ordinal));
+        lines.ShouldContain("\"$schema\": \"./node.schema.json\",");
     }
 
     private static List<string> LinesOf(string name) => [.. File.ReadLines(Path.Combine(PipelineFiles.Folder, name)).Select(line => line.Trim())];

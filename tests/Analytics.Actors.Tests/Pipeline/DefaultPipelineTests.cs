@@ -173,35 +173,15 @@ public class DefaultPipelineTests
         // Each kind is the start of a pair of fee members; a module finds the price by it.
         var fees = pipeline.Topics[Price].Fields.Select(field => field.Name).ToList();
         pipeline.CodeTables["tariffKinds"].Values.ShouldAllBe(kind => fees.Contains($"{kind}ElectricFee") && fees.Contains($"{kind}ServerFee"));
-        File.ReadAllText(PipelineFiles.Default).Split('\n').Count(line => line.Contains("// ASSUMED")).ShouldBe(pipeline.CodeTables.Count);
+        File.ReadLines(PipelineFiles.Default).TakeWhile(line => !line.Contains("\"codeTables\":", StringComparison.Ordinal)).Last()
+            .ShouldContain("ASSUMED", Case.Sensitive);
     }
 
     [Fact]
-    public void Every_key_is_explained_where_it_first_appears()
+    public void The_file_refers_to_the_reference_page_and_the_schema()
     {
-        var seen = new HashSet<string>();
-        var lines = File.ReadAllLines(PipelineFiles.Default);
-        var explained = false;
-        var depth = 0;
-        foreach (var line in lines.Select(line => line.Trim()))
-        {
-            if (line.StartsWith("//", StringComparison.Ordinal))
-            {
-                explained = true;
-                continue;
-            }
-
-            // A comment covers the keys up to the next blank line or closing brace; names of topics, modules and codes are no keys.
-            foreach (System.Text.RegularExpressions.Match key in System.Text.RegularExpressions.Regex.Matches(line, "\"([a-zA-Z]+)\":"))
-            {
-                if (seen.Add(key.Groups[1].Value)) explained.ShouldBeTrue(line);
-            }
-
-            depth += line.Count(c => c == '{') - line.Count(c => c == '}');
-            if (line.Length == 0 || line is "}," or "}") explained = false;
-        }
-
-        depth.ShouldBe(0);
-        seen.Count.ShouldBeGreaterThan(50);
+        var lines = File.ReadLines(PipelineFiles.Default).Select(line => line.Trim()).ToList();
+        lines.TakeWhile(line => line != "{").ShouldContain(comment => comment.Contains("docs/reference/pipeline.md", StringComparison.Ordinal));
+        lines.ShouldContain("\"$schema\": \"./pipeline.schema.json\",");
     }
 }

@@ -64,7 +64,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     {
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await Connect().OpenAsync(Group, ShardCount + 1, default));
         refusal.Message.ShouldContain("4 shards");
-        refusal.Message.ShouldContain("opened with 5");
+        refusal.Message.ShouldContain("configured for 5");
         await Store.OpenAsync(Group, ShardCount, default);
     }
 

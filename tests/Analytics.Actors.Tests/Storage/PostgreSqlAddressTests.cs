@@ -22,7 +22,7 @@ public class PostgreSqlAddressTests
     [InlineData("Database=d", "host")]
     [InlineData("mysql://u:hunter2@h/d", "postgres://")]
     [InlineData("postgres://u:hunter2@h/d?hunter2", "NAME=VALUE")]
-    [InlineData("postgres://u:hunter2@h/d?hunter2=hunter2", "name")]
+    [InlineData("postgres://u:hunter2@h/d?hunter2=hunter2", "an option that is unknown")]
     [InlineData("postgres://u:hunter2@h/d?sslmode=hunter2", "sslmode")]
     [InlineData("Host=h;hunter2=hunter2", "Npgsql")]
     [InlineData("Host=h;Port=hunter2", "Npgsql")]

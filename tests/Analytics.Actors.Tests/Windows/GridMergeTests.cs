@@ -105,7 +105,7 @@ public class GridMergeTests
     {
         string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", member, StringComparison.Ordinal))];
         if (member == "hour") rows = [.. rows.Select((row, hour) => row.Replace($"2025-11-04 0{hour}:00:00", $"h{hour}", StringComparison.Ordinal))];
-        Apply(DefaultTopics.Window(Realtime), 0, rows).Rejected[0].Reason.Detail.ShouldBe($"the row has no sendTime; {ofLetter}");
+        Apply(DefaultTopics.Window(Realtime), 0, rows).Rejected[0].Reason.Detail.ShouldBe($"The row has no field sendTime. {ofLetter}");
         // Who has done so all the same hears of that, and not of keys.
         var window = DefaultTopics.Window(Realtime with { TimeField = null });
         Apply(window, 0, rows);
@@ -172,7 +172,7 @@ public class GridMergeTests
         {
             var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
             notice.Count.ShouldBe(7);
-            notice.What.ShouldEndWith("\"period\": \"15min\" keeps all");
+            notice.What.ShouldEndWith("\"period\": \"15min\" to keep all rows");
         }
 
         // The hour that goes on, told again as it grows.

@@ -265,10 +265,11 @@ public sealed class PythonModuleTests : IAsyncLifetime
         foreach (var line in (string[])["to output S1", "to error", "past python", "from a program"])
         {
             await EventuallyAsync(() =>
-                log.Texts.Any(text => text.StartsWith("ModuleOutput: m (", StringComparison.Ordinal) && text.EndsWith(line, StringComparison.Ordinal)));
+                log.Texts.Any(text => text.StartsWith("ModuleOutput: Module m (process ", StringComparison.Ordinal) && text.EndsWith(line,
+                    StringComparison.Ordinal)));
         }
 
-        await EventuallyAsync(() => warnings.Any(warning => warning.StartsWith("module m forks", StringComparison.Ordinal)));
+        await EventuallyAsync(() => warnings.Any(warning => warning.StartsWith("Module m forks", StringComparison.Ordinal)));
     }
 
     [Fact]
