@@ -167,7 +167,7 @@ public class WrongPipelineTests
             "must be a string with the meaning of the code"),
         ("topics as a list", """{ "topics": [], "modules": {} }""", "topics", "[]", "must be an object"),
         ("no modules", """{ "topics": { "T": {} } }""", "modules", "", "is required"),
-        ("no topics at all", """{ "topics": {}, "modules": {} }""", "topics", "", "at least one entry in \"topics\""),
+        ("no topics at all", """{ "topics": {}, "modules": {} }""", "topics", "", "must declare at least one topic"),
         ("a list instead of a pipeline", "[1]", "(file)", "[...]", "must be an object"),
         ("not JSON", "{\n  \"topics\": { \"T\" {} }\n}", "line 2, column 19", "\"topics\": { \"T\" {} }", "must be valid JSON"),
         ("half a surrogate pair", "{\n  \"topics\": { \"\\ud800\": {} }\n}", "line 2", "\"topics\": { \"\\ud800\": {} }", "unpaired surrogate"),
