@@ -30,7 +30,7 @@ public class ConfigurationPlanTests
     [Theory]
     [InlineData("\"window\": 3", "\"window\": 5", "windows keep their data and grow")]
     [InlineData("\"window\": 3", "\"window\": 2", "windows are truncated to the newest entries")]
-    [InlineData("\"fields\": [\"a\"]", "\"fields\": [\"b\"]", "windows keep the data that is still compatible")]
+    [InlineData("\"fields\": [\"a\"]", "\"fields\": [\"b\"]", "Windows keep the data that is still compatible")]
     [InlineData("\"window\": 3", "\"window\": 3, \"ttl\": \"1h\"", "entries older than the ttl are dropped")]
     [InlineData("\"window\": 3", "\"window\": 3, \"time\": \"at\"", "applies to new records")]
     [InlineData("\"mode\": \"append\", \"window\": 3, \"shape\": \"fields\", \"fields\": [\"a\"]",
@@ -101,7 +101,7 @@ public class ConfigurationPlanTests
     [Theory]
     [InlineData("earliest", "from the earliest offset")]
     [InlineData("latest", "from the latest offset")]
-    [InlineData("timestamp:2025-11-04T00:00:00+08:00", "from 2025-11-03 16:00:00Z on")]
+    [InlineData("timestamp:2025-11-04T00:00:00+08:00", "from 2025-11-03 16:00:00Z")]
     [InlineData("group:old-platform", "from the committed offsets of consumer group old-platform")]
     public void A_plan_says_where_a_new_topic_is_read_from(string start, string told) =>
         Plan(Text($"{Topic} }}, \"MORE\": {{ {Topic}, \"start\": \"{start}\"", Module)).Changes.ShouldHaveSingleItem()
