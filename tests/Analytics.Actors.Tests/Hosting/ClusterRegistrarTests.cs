@@ -63,7 +63,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         node.Rows.Single().AgeMs.ShouldBeLessThan(1_000);
         var events = await EventsAsync();
         events.Select(happened => happened.Kind).ShouldBe(["joined", "joined", "lost"]);
-        events[1].Detail.ShouldMatch("^back after 1[0-9] s without a sign of it$");
+        events[1].Detail.ShouldMatch("^rejoined after 1[0-9] s without a heartbeat$");
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         await database.FenceNodeAsync("node-1", "ann", default);
         node.Report(new ClusterEvent("fenced", "node-1", new ShardId(0), null, "", ""));
         await BeatAsync();
-        (await node.Dismissed).ShouldMatch("^the node \"node-1\" was declared down by ann at 2025-05-01 08:00:0[0-9]Z$");
+        (await node.Dismissed).ShouldMatch("^Node \"node-1\" was declared down by ann at 2025-05-01 08:00:0[0-9]Z[.]$");
         await node.LeaveAsync("");
         (await database.ReadNodesAsync(default)).Single().Entry.State.ShouldBe(NodeState.Down);
         (await EventsAsync()).Select(happened => happened.Kind).ShouldBe(["joined", "down"], "it tells nothing in the name of a node that is down");
@@ -136,7 +136,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         third.Store.IsUnavailable = true;
         for (var beat = 0; beat < 6; beat++) await BeatAsync();
         (await VanishedAsync()).ShouldBe(["node-3", "node-3"]);
-        (await EventsAsync()).Last(happened => happened.Kind == "vanished").Detail.ShouldMatch("^no sign of it for [0-9]+ s, noticed by node-2$");
+        (await EventsAsync()).Last(happened => happened.Kind == "vanished").Detail.ShouldMatch("^no heartbeat for [0-9]+ s, detected by node-2$");
         second.Node.Rows.Single(row => row.Entry.Node == "node-3").IsVanished.ShouldBeTrue();
     }
 
