@@ -46,7 +46,7 @@ public class BenchTests
         children.ShouldNotBeEmpty();
         bench.Send(Signal.Interrupt);
         (await bench.ExitAsync(Limit)).ShouldBe(1, bench.State());
-        bench.Errors.ShouldContain("stopped by a signal");
+        bench.Errors.ShouldContain("interrupted by a signal");
         Left(folder).ShouldBeEmpty();
         await Wait.UntilAsync(() => children.All(child => !Directory.Exists($"/proc/{child}")), Limit, () => "its children have ended");
     }

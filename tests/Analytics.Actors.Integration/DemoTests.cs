@@ -61,7 +61,7 @@ public class DemoTests
         await demo.LineAsync(line => line.Contains(" running: ", StringComparison.Ordinal) && !line.Contains(" 0 uploads", StringComparison.Ordinal),
             StartLimit);
         Signals.Send(NodesOf(kept, "demo-2.json").Single(), Signal.Kill, demo.State);
-        var noticed = await demo.LineAsync(line => line.EndsWith("; demo-2 ended by itself with 137", StringComparison.Ordinal), StartLimit);
+        var noticed = await demo.LineAsync(line => line.EndsWith("; demo-2 exited unexpectedly with code 137", StringComparison.Ordinal), StartLimit);
         await demo.LineAsync(line => Progress(line, "records") >= Progress(noticed, "records") + 500, StartLimit);
         demo.Send(Signal.Terminate);
         (await demo.ExitAsync(EndLimit)).ShouldBe(0, demo.State());

@@ -18,17 +18,17 @@ public class NodeShutdownTests
         }
 
         (await processes.Node.ExitAsync(EndLimit)).ShouldBe(0, processes.Node.State());
-        processes.Node.Output.ShouldContain("told to leave by ann");
-        processes.Node.Output.ShouldNotContain("not finished");
+        processes.Node.Output.ShouldContain("is leaving the cluster at the request of ann");
+        processes.Node.Output.ShouldNotContain("Not finished at shutdown");
 
         await processes.StartNodeAsync();
         using (var down = AnalyticsProcess.Start(folder.Path, "cluster", "down", "itp-1", "--yes", "--by", "bob", "--address", processes.Address))
         {
             (await down.ExitAsync(EndLimit)).ShouldBe(0, down.State());
-            down.Output.ShouldContain("fenced: shards 0, 1, 2, 3, 4, 5, 6, 7");
+            down.Output.ShouldContain("Fenced shards: 0, 1, 2, 3, 4, 5, 6, 7");
         }
 
         (await processes.Node.ExitAsync(EndLimit)).ShouldBe(1, processes.Node.State());
-        processes.Node.Errors.ShouldMatch("the node \"itp-1\" was declared down by bob at ....-..-.. ..:..:..Z");
+        processes.Node.Errors.ShouldMatch("Node \"itp-1\" was declared down by bob at ....-..-.. ..:..:..Z");
     }
 }

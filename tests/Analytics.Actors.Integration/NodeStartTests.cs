@@ -28,7 +28,7 @@ public class NodeStartTests
         using var folder = new TestFolder();
         using var held = Nobody(out var nobody);
         using var node = Start(folder, $"kafka.bootstrapServers={nobody}", $"store.path={folder.File("node.db")}");
-        await node.LineAsync(line => line.Contains("effective configuration", StringComparison.Ordinal), EndLimit);
+        await node.LineAsync(line => line.Contains("Effective configuration", StringComparison.Ordinal), EndLimit);
         node.Send(Signal.Terminate);
         (await node.ExitAsync(EndLimit)).ShouldBe(1, node.State());
     }

@@ -54,7 +54,7 @@ public class SampleTests
         }
 
         (await sample.ExitAsync(Limit)).ShouldBe(1, sample.State());
-        sample.Output.ShouldContain("the node cannot go on: ");
+        sample.Output.ShouldContain("The node stopped because of a failure: ");
     }
 
     private static EmbeddedBroker StartBroker() => EmbeddedBroker.Start(

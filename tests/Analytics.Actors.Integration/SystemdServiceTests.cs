@@ -22,7 +22,7 @@ public class SystemdServiceTests
         await using var processes = await NodeProcesses.StartAsync(("NOTIFY_SOCKET", folder.File("notify")), ("WATCHDOG_USEC", "600000"));
         await HearsAsync("READY=1");
         await HearsAsync("WATCHDOG=1");
-        await HearsAsync("STATUS=all shards of this node run");
+        await HearsAsync("STATUS=All shards of this node are running.");
         await HearsAsync("WATCHDOG=1");
 
         await ReloadAsync(processes);
@@ -43,7 +43,7 @@ public class SystemdServiceTests
         processes.ChangePipeline(text => text.Replace("\"10min\"", "\"11min\"", StringComparison.Ordinal));
         var reloaded = processes.Node.LineAsync(line => line.Contains("PipelineReloaded", StringComparison.Ordinal), Limit);
         processes.Node.Send(Signal.HangUp);
-        (await reloaded).ShouldContain("is version 2");
+        (await reloaded).ShouldContain("applied as configuration version 2");
 
         processes.ChangePipeline(text => text + "}");
         reloaded = processes.Node.LineAsync(line => line.Contains("PipelineNotReloaded", StringComparison.Ordinal), Limit);

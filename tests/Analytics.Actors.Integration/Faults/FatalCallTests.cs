@@ -55,6 +55,6 @@ public class FatalCallTests
         upload.GetProperty("stations").EnumerateArray().Select(station => station.GetProperty("station_id").GetString()).ShouldBe(["modest"]);
         upload.GetProperty("failed").EnumerateArray().Select(station => station.GetString()).ShouldBe(["greedy"]);
         JsonDocument.Parse(cluster.Reader.Records.Single(record => record.Topic == Cluster.DeadLetters).Value).RootElement.GetProperty("detail").GetString()
-            .ShouldBe($"evaluation_model: the process ended {Retries + 1} times during this call");
+            .ShouldBe($"evaluation_model: the process terminated {Retries + 1} times during this call");
     }
 }

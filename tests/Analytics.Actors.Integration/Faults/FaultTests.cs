@@ -164,7 +164,8 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
         await feed.EndAsync();
         var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count);
         var fenced = cluster.Nodes.Sum(node => node.Logged("ShardFenced: "));
-        var ended = cluster.Nodes.Sum(node => node.Logged("the store did not take a checkpoint") + node.Logged("the outcome of a commit is unknown"));
+        var ended = cluster.Nodes.Sum(
+            node => node.Logged("Cannot write a checkpoint to the store") + node.Logged("The outcome of a checkpoint commit is unknown"));
         foreach (var node in cluster.Nodes) (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
         await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address))) await verdict.VerifyStoreAsync(cluster, store);
         var commits = await audit.ReadAsync();

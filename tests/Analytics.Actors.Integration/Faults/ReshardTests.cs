@@ -34,7 +34,7 @@ public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : I
             await node.EndAsync(end);
             // They wait beyond the line, for the shards to come.
             await feed.MoreAsync(20);
-            (await cluster.ReshardAsync(shards)).ShouldContain($"the store has {shards} shards");
+            (await cluster.ReshardAsync(shards)).ShouldMatch($@"The store was resharded from \d+ to {shards} shards\.");
             cluster.StartNode("node-1", more: $"shards={shards}");
             await cluster.StartedAsync(node);
             await feed.MoreAsync(20);

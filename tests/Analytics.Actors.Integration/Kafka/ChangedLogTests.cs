@@ -89,7 +89,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
         var node = cluster.StartNode("node-1");
         await Wait.UntilAsync(
             async () => await node.GetAsync("health") is { } health && health.GetProperty("status").GetString() == "healthy"
-                && health.GetProperty("notes").ToString().Contains($"topic {Cluster.Feed}: not there yet", StringComparison.Ordinal),
+                && health.GetProperty("notes").ToString().Contains($"Topic {Cluster.Feed} does not exist yet", StringComparison.Ordinal),
             Limit, () => $"health names the topic; {cluster.State()}");
         admin.Topics().ShouldNotContainKey(Cluster.Feed, "to ask for it made it");
         await admin.CreateAsync(Cluster.Feed, Cluster.Partitions);

@@ -16,7 +16,9 @@ public sealed class OtherStoreTests(SharedKafka kafka)
         var sent = (await records.SendAsync(0)).ToList();
         await records.WaitUploadedAsync(sent);
         var other = cluster.StartNode("node-2", store: $"store.path={cluster.Database}.other");
-        await other.Process.LineAsync(line => line.Contains("NodeWaits: node-1 of the group", StringComparison.Ordinal), TimeSpan.FromSeconds(60));
+        await other.Process.LineAsync(
+            line => line.Contains("NodeWaits: ", StringComparison.Ordinal) && line.Contains("Node node-1 of group", StringComparison.Ordinal),
+            TimeSpan.FromSeconds(60));
         sent.AddRange(
             (await Task.WhenAll(Enumerable.Range(0, Cluster.Partitions).Select(partition => records.SendAsync(partition)))).SelectMany(numbers => numbers));
         await records.WaitUploadedAsync(sent);

@@ -31,12 +31,12 @@ public sealed class OutputTopicTests(SharedKafka kafka)
 
         await admin.DeleteAsync(Cluster.Guidance);
         sent.AddRange(await records.SendAsync(0, 40));
-        await SaysAsync(cluster, node, $"Topic {Cluster.Guidance} is not there any more", "Create it with 4 partitions", Limit);
+        await SaysAsync(cluster, node, $"Topic {Cluster.Guidance} was deleted", "Create it with 4 partitions", Limit);
         admin.Topics().ShouldNotContainKey(Cluster.Guidance, "the node had it made");
 
         // As brokers make it for whoever else asks for it.
         await admin.CreateAsync(Cluster.Guidance, 1);
-        await SaysAsync(cluster, node, Cluster.Guidance, "made anew with fewer partitions", Limit);
+        await SaysAsync(cluster, node, Cluster.Guidance, "re-created with fewer partitions", Limit);
         await admin.GrowAsync(Cluster.Guidance, Cluster.Partitions);
         await using var reader = await TopicReader.StartAsync(new KafkaClientOptions { BootstrapServers = cluster.Bootstrap },
             [KeyValuePair.Create(Cluster.Guidance, Cluster.Partitions)]);
@@ -56,7 +56,8 @@ public sealed class OutputTopicTests(SharedKafka kafka)
         var node = cluster.StartNode("node-1");
         await Wait.UntilAsync(
             async () => await node.GetAsync("health") is { } health
-                && health.GetProperty("notes").ToString().Contains($"{Cluster.Evaluation}, {Cluster.Guidance}: fewer copies", StringComparison.Ordinal),
+                && health.GetProperty("notes").ToString()
+                    .Contains($"The replication factor of {Cluster.Evaluation}, {Cluster.Guidance} is lower", StringComparison.Ordinal),
             Limit, () => $"health names topics with one copy; {cluster.State()}");
         admin.ReplicasOf(Cluster.DeadLetters).ShouldAllBe(copies => copies == 3);
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());

@@ -103,7 +103,8 @@ public sealed class RefusalTests(SharedKafka kafka)
             var answer = await node.PostAsync($"api/v1/config/{verb}", order);
             answer.GetProperty("refused").GetBoolean().ShouldBeTrue(answer.ToString());
             answer.GetProperty("refusals")[0].GetProperty("effect").GetString()
-                .ShouldBe($"Topic {Extra} is missing, and the brokers forbid this user to create it. Create it with 4 partitions, or allow Create on it.");
+                .ShouldBe($"Topic {Extra} does not exist, and this user is not authorized to create it. Create it with 4 partitions, "
+                    + "or add an ACL that allows Create on the topic.");
         }
 
         admin.Topics().ShouldNotContainKey(Extra);
@@ -119,7 +120,8 @@ public sealed class RefusalTests(SharedKafka kafka)
         await Wait.UntilAsync(
             async () => await node.GetAsync("health") is { } health
                 && health.GetProperty("problems").ToString()
-                .Contains($"results of module station_guidance wait, everything else goes on: Topic {Cluster.Guidance}", StringComparison.Ordinal),
+                .Contains($"Results of module station_guidance are on hold while other processing continues: Topic {Cluster.Guidance}",
+                        StringComparison.Ordinal),
             Limit, () => $"health names the topic; {cluster.State()}");
         sent.AddRange(await records.SendAsync(1));
         await records.WaitUploadedAsync(sent);
@@ -149,7 +151,8 @@ public sealed class RefusalTests(SharedKafka kafka)
         await Wait.UntilAsync(
             async () => await node.GetAsync("health") is { } health
                 && health.GetProperty("problems").ToString()
-                .Contains($"results of module station_guidance wait, everything else goes on: Topic {Cluster.Guidance}", StringComparison.Ordinal),
+                .Contains($"Results of module station_guidance are on hold while other processing continues: Topic {Cluster.Guidance}",
+                        StringComparison.Ordinal),
             Limit, () => $"health names the topic; {cluster.State()}");
         var sent = (await records.SendAsync(0)).ToList();
         await records.WaitUploadedAsync(sent);

@@ -282,7 +282,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         /// <summary>Where its process is to die; null: nowhere.</summary>
         public string? CrashAt { get; private set; }
 
-        public bool CouldNotStart => process is { HasExited: true } && process.Errors.Contains("the node could not start", StringComparison.Ordinal);
+        public bool CouldNotStart => process is { HasExited: true } && process.Errors.Contains("The node could not start", StringComparison.Ordinal);
 
         /// <summary>How many lines of its log hold this.</summary>
         public int Logged(string text) => Process.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));
