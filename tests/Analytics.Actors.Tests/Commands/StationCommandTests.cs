@@ -41,7 +41,8 @@ public sealed class StationCommandTests : IDisposable
         (await NextUploadAsync())["stations"]!.AsArray().Count.ShouldBe(2);
         var run = await CommandRun.AtAsync(node, "station", Station, "pause", "--by", "anna");
         run.Code.ShouldBe(0, run.Error);
-        run.Output.ShouldStartWith($"station {Station} is paused: windows go on, its calls answer nothing (shard ");
+        run.Output.ShouldStartWith($"Station \"{Station}\" (shard ");
+        run.Output.ShouldContain("on node-1) is paused. Its windows are still updated, but module calls are skipped.");
         (await CommandRun.AtAsync(node, "station", Station)).Lines[0].ShouldEndWith("PAUSED");
         (await CommandRun.AtAsync(node, "stations")).Output.ShouldContain("PAUSED");
         (await CommandRun.AtAsync(node, "log", "tail", "--station", Station)).Output.ShouldContain($"StationSteered: {Station} Pause by anna");
@@ -49,15 +50,15 @@ public sealed class StationCommandTests : IDisposable
         await SendAsync(2);
         (await NextUploadAsync())["missing"]!.AsArray().ShouldHaveSingleItem()!.GetValue<string>().ShouldBe(Station);
         run = await CommandRun.AtAsync(node, "station", Station);
-        run.Output.ShouldMatch("m +nothing +0  METERS:0:1 +the station is paused");
+        run.Output.ShouldMatch("m +no result +0  METERS:0:1 +the station is paused");
         run.Output.ShouldContain("value 2");
 
-        (await CommandRun.AtAsync(node, "station", Station, "resume")).Output.ShouldContain("goes on with the next record");
+        (await CommandRun.AtAsync(node, "station", Station, "resume")).Output.ShouldContain("was resumed. Its next record triggers module calls again.");
         await SendAsync(3);
         (await NextUploadAsync())["missing"]!.AsArray().ShouldBeEmpty();
 
         run = await CommandRun.AtAsync(node, "station", Station, "forget");
-        (run.Code, run.Error.Trim()).ShouldBe((2, $"Everything that is held of station {Station} will be deleted. Say --yes."));
+        (run.Code, run.Error.Trim()).ShouldBe((2, $"All state of station \"{Station}\" will be deleted. Say --yes."));
         (await CommandRun.AtAsync(node, "station", Station, "forget", "--yes")).Code.ShouldBe(0);
         run = await CommandRun.AtAsync(node, "station", Station, "pause");
         (run.Code, run.Error.Trim()).ShouldBe((1, $"there is no station \"{Station}\""));

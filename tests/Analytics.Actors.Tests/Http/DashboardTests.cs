@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Tests.CommandLines;
 
 namespace Analytics.Actors.Tests.Http;
 
@@ -18,8 +19,8 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         { "modules", "station_guidance" },
         { "module/load_prediction", LiveNodeFixture.Plain },
         { "dead-letters", "not-json" },
-        { "configuration", "version 1" },
-        { "no-such-page", "No such page" },
+        { "configuration", "Version 1 (active)" },
+        { "no-such-page", "Page not found" },
     };
 
     [BrowserTheory]
@@ -42,7 +43,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         await shown.WaitAsync("document.querySelector('.plot')");
         await shown.Page.FocusAsync(".plot");
         await shown.Page.Keyboard.PressAsync("ArrowLeft");
-        await shown.WaitAsync("/2 20.5/.test(document.querySelector('.reading').textContent) || document.querySelector('.reading').textContent.includes('·')");
+        await shown.WaitAsync("/ · Gun 2: [0-9]/.test(document.querySelector('.reading').textContent)");
         shown.Errors.ShouldBeEmpty();
     }
 
@@ -90,7 +91,12 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     public async Task A_node_without_a_record_says_so_and_what_was_there_stays_while_it_is_away()
     {
         await using var own = await OwnNode.StartAsync(TestModule.Summary("m"));
-        foreach (var (page, text) in new[] { ("", "No record has come"), ("stations", "no station yet"), ("station/nobody", "nobody"), ("dead-letters", "none") })
+        (string Page, string Text)[] pages =
+        [
+            ("", "No records were received"), ("stations", "No stations yet."), ("station/nobody", "Station \"nobody\" was not found."),
+            ("dead-letters", "No dead letters."),
+        ];
+        foreach (var (page, text) in pages)
         {
             await using var empty = await browser.OpenAsync(own.Node.Server.Address!, page);
             await empty.WaitForTextAsync(text);
@@ -99,8 +105,129 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
         await using var shown = await browser.OpenAsync(own.Node.Server.Address!, "modules");
         await own.Node.Server.StopAsync();
-        await shown.WaitForTextAsync("no answer");
-        (await shown.TextAsync()).ShouldContain("open batches");
+        await shown.WaitForTextAsync("unreachable");
+        (await shown.TextAsync()).ShouldContain("Open batches");
+    }
+
+    [BrowserFact]
+    public async Task A_healthy_station_begins_with_OK_even_during_a_call_and_a_failing_station_does_not()
+    {
+        using var release = new ManualResetEventSlim();
+        await using var own = await OwnNode.StartAsync(new TestModule("m", (input, cancellation) =>
+        {
+            if (input.Station == "failing") throw new InvalidOperationException("no model");
+            release.Wait(cancellation);
+            return ModuleResult.Write(writer => writer.WriteNumber("kw", 1));
+        }));
+        await own.Platform.SendAsync("METERS", """[{"stationId":"S1","value":1}]""");
+        await own.Node.WaitAppliedAsync("METERS", 1);
+        await using var shown = await browser.OpenAsync(own.Node.Server.Address!, "station/S1");
+        await ShouldBeOkAsync("OK. Module calls are in progress.");
+        release.Set();
+        await ShouldBeOkAsync("OK. All modules have results.");
+
+        await own.Platform.SendAsync("METERS", """[{"stationId":"failing","value":1}]""");
+        await using var failing = await browser.OpenAsync(own.Node.Server.Address!, "station/failing");
+        await failing.WaitForTextAsync("Module m failed");
+        (await failing.TextAsync()).ShouldStartWith("failing");
+        (await failing.Page.QuerySelectorAllAsync("main .alarm")).ShouldHaveSingleItem();
+
+        async Task ShouldBeOkAsync(string summary)
+        {
+            await shown.WaitForTextAsync(summary);
+            (await shown.TextAsync()).ShouldStartWith("OK", Case.Sensitive);
+            (await shown.Page.QuerySelectorAllAsync("main .alarm, main .bad, main .warn")).ShouldBeEmpty();
+            (await CommandRun.AtAsync(own.Node, "station", "S1", "why")).Lines[0].ShouldBe(summary);
+        }
+    }
+
+    [BrowserTheory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(21)]
+    [InlineData(240)]
+    public async Task Overview_charts_have_a_time_axis_with_any_number_of_samples(int samples)
+    {
+        await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "modules");
+        await shown.Page.EvaluateFunctionAsync("""
+            samples => {
+              const end = Math.floor(Date.now() / 15000) * 15000;
+              const history = Array.from({ length: samples }, (_, index) =>
+                ({ time: end - (samples - index) * 15000, records: 3, answers: 4, results: 4, errors: 0, dead_letters: 0, waited_ms: 1, longest_ms: 1 }));
+              const original = fetch;
+              window.fetch = (path, options) => path === "api/v1/history" ? Promise.resolve(Response.json(history)) : original(path, options);
+              location.hash = "#/";
+            }
+            """, samples);
+        await shown.WaitForTextAsync("Recent problems");
+        var axes = await shown.Page.EvaluateExpressionAsync<string[]>(
+            "[...document.querySelectorAll('.chart')].map(chart => [...chart.querySelectorAll('.times span')].map(label => label.innerText).join(' '))");
+        axes.Length.ShouldBe(4);
+        foreach (var axis in axes) axis.ShouldMatch(@"^[0-9:]{5,8}( [0-9:]{5,8})+$");
+        shown.Errors.ShouldBeEmpty();
+    }
+
+    [BrowserFact]
+    public async Task No_legend_entry_is_blank_if_guns_series_or_tariff_periods_have_no_name()
+    {
+        await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer =>
+        {
+            using var result = JsonDocument.Parse("""
+                {
+                  "time": ["2025-01-01 10:00:00", "2025-01-01 11:00:00"], "gunNo": ["1", "", " \u200b"], "power": [[1, 2, 3], [4, 5, 6]],
+                  "": [7, 8], "total": [8, 9]
+                }
+                """);
+            foreach (var field in result.RootElement.EnumerateObject()) field.WriteTo(writer);
+        })));
+        await own.Platform.SendAsync("METERS", """[{"stationId":"S1","value":1}]""");
+        await using var shown = await browser.OpenAsync(own.Node.Server.Address!, "station/S1");
+        await shown.WaitAsync("document.querySelector('.legend')");
+        (await shown.Page.EvaluateExpressionAsync<string[]>("[...document.querySelectorAll('.legend .key')].map(key => key.innerText)"))
+            .ShouldBe(["Gun 1", "Gun without id", "Gun without id", "Series 1", "total"]);
+
+        var periods = await shown.Page.EvaluateFunctionAsync<string[]>("""
+            async () => {
+              const [{ timeChart }, { bandsOf, tariffOf }] = await Promise.all([import("./chart.js"), import("./courses.js")]);
+              const bands = bandsOf(tariffOf({ fee: { feeNo: ["", null, "01"], peakElectricFee: 1 } }, { "01": "peak" }), 0, 86400000);
+              const chart = timeChart({ name: "Power", series: [{ name: "load", points: [[0, 1], [86400000, 2]] }], bands });
+              return [...chart.querySelectorAll(".legend .key")].map(key => key.textContent);
+            }
+            """);
+        periods.ShouldBe(["Unnamed tariff period", "peak 1.00"]);
+        shown.Errors.ShouldBeEmpty();
+    }
+
+    [BrowserFact]
+    public async Task Short_calls_are_shown_in_microseconds_in_the_dashboard_and_the_CLI()
+    {
+        await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Nothing));
+        // The first call includes just-in-time compilation, and any call may be preempted.
+        await own.Node.WaitUntilAsync("a call takes less than 1 ms", async () =>
+        {
+            var offset = await own.Platform.SendAsync("METERS", """[{"stationId":"S1","value":1}]""");
+            await own.Platform.ReadAsync("MODULE-OUTPUT-M", (int)offset + 1);
+            return (long)(await own.Node.ReadAsync("/api/v1/answers"))[0]!["took_us"]! is > 0 and < 999;
+        });
+        var call = (await own.Node.ReadAsync("/api/v1/station?id=S1"))["answers"]![0]!;
+        ((long)call["took_ms"]!).ShouldBe(0);
+
+        const string Zero = @"(?<![0-9.])0(\.0+)? ?ms\b";
+        var duration = $"{call["took_us"]} µs";
+        foreach (var (page, text) in new[] { ("station/S1", duration), ("module/m", duration), ("", "Mean duration") })
+        {
+            await using var shown = await browser.OpenAsync(own.Node.Server.Address!, page);
+            await shown.WaitForTextAsync(text);
+            (await shown.TextAsync()).ShouldNotMatch(Zero);
+        }
+
+        var station = (await CommandRun.AtAsync(own.Node, "station", "S1")).Output;
+        station.ShouldContain(duration);
+        station.ShouldNotMatch(Zero);
+        var modules = (await CommandRun.AtAsync(own.Node, "modules", "list")).Output;
+        modules.ShouldMatch("[0-9] [µm]s");
+        modules.ShouldNotMatch(Zero);
     }
 
     [BrowserFact]
@@ -120,7 +247,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         await own.Node.WaitAppliedAsync("METERS", stations);
         var (total, last) = (stations.ToString("N0", CultureInfo.InvariantCulture), $"S{stations - 1:D6}");
         await using var shown = await browser.OpenAsync(own.Node.Server.Address!, "stations");
-        await shown.WaitForTextAsync($"{total} in all");
+        await shown.WaitForTextAsync($"{total} in total");
         await shown.Page.EvaluateExpressionAsync("[...document.querySelectorAll('main a')].find(link => link.textContent === 'Next page').click()");
         await shown.WaitForTextAsync("S000099");
         await using var found = await browser.OpenAsync(own.Node.Server.Address!, $"stations?prefix={last[..^1]}");

@@ -49,7 +49,9 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await platform.SendAsync("SCHEDULE-DEVICE-METER", """{"stationId": "dead one", "meterPower": "much"}""");
         var why = await UntilAsync("dead one", answer => (int)answer["dead_letters"]! == 1 && (int?)answer["lag"] == 0);
         ((bool)why["known"]!).ShouldBeFalse();
-        why["summary"]!.ToString().ShouldStartWith("records of SCHEDULE-DEVICE-METER come, but all are dead letters: wrong-type: meterPower ");
+        why["summary"]!.ToString().ShouldStartWith("All records from SCHEDULE-DEVICE-METER became dead letters: wrong-type: ");
+        why["summary"]!.ToString().ShouldContain("meterPower");
+        ((bool)why["ok"]!).ShouldBeFalse();
         var letter = (await node.ReadAsync("/api/v1/dead-letters?station=dead%20one"))[0]!["id"]!.ToString();
         Next(why, 0).ShouldBe($"analytics dead-letters show {letter}");
         Next(why, 1).ShouldBe("analytics records SCHEDULE-STATION-REALTIME-DATA --station 'dead one'");
@@ -64,7 +66,8 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         // Who asks for the station itself is told of them too.
         var (status, body) = await node.GetAsync("/api/v1/stations/dead%20one");
         status.ShouldBe(HttpStatusCode.NotFound);
-        body["error"]!.ToString().ShouldStartWith($"no station 'dead one' yet: 1 dead letter names it, the newest {letter}, of SCHEDULE-DEVICE-METER: wrong-type: ");
+        body["error"]!.ToString().ShouldStartWith(
+            $"Station \"dead one\" was not found. It has only 1 open dead letter. The latest is {letter}, from topic SCHEDULE-DEVICE-METER: wrong-type: ");
     }
 
     [Fact]
@@ -75,7 +78,8 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
             $$$"""{"realTimeData": [{"stationId": "S1", "sendTime": "{{{lastYear}}}", "gunPower": {"gunNo": ["1"], "outputPowerPerGunAvg": [5]}}]}""");
         var why = await UntilAsync("S1", answer => State(answer, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "passed-over");
         why["summary"]!.ToString().ShouldMatch(
-            $"^records of SCHEDULE-STATION-REALTIME-DATA come, but all are passed over: the last is of {lastYear[..10]} .*; the window begins at .*35d ago");
+            $"^All records from SCHEDULE-STATION-REALTIME-DATA were skipped: the latest record has the timestamp {lastYear[..10]} .*; "
+            + "the window starts at .*35d ago");
         (await node.ReadAsync("/health"))["notes"]!.AsArray().ShouldContain(note => note!.ToString()
             == "topic SCHEDULE-STATION-REALTIME-DATA: records too old for its window, of station S1; the newest: 1 record older than 35d was not kept; "
             + "see: analytics station S1 why");
@@ -95,11 +99,11 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await platform.SendAsync("SCHEDULE-STATION-REALTIME-DATA",
             $$$"""{"realTimeData": [{"stationId": "bare", "sendTime": "{{{DateTimeOffset.UtcNow:O}}}"}]}""");
         (await UntilAsync("bare", answer => State(answer, "modules", "peak") == "answers"))["summary"]!.ToString()
-            .ShouldEndWith("its newest row has no gunPower.gunNo and no value");
+            .ShouldEndWith("the latest row has no gunPower.gunNo and no value");
         const string Lacking = "gunPower.outputPowerPerGunMax: 0 stands there";
         foreach (var station in new[] { "S1", "S2" })
             await UntilAsync(station, answer => answer["summary"]!.ToString()
-                .EndsWith($"not all is right with SCHEDULE-STATION-REALTIME-DATA: its newest row has no {Lacking}", StringComparison.Ordinal));
+                .EndsWith($"Topic SCHEDULE-STATION-REALTIME-DATA has a warning: the latest row has no {Lacking}", StringComparison.Ordinal));
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Select(note => note!.ToString()).Where(note => note.Contains(Lacking, StringComparison.Ordinal))
             .ShouldHaveSingleItem().ShouldStartWith($"topic SCHEDULE-STATION-REALTIME-DATA: 1 record had no {Lacking} (S");
     }
@@ -109,9 +113,12 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     {
         await platform.SendRealtimeAsync("well", "ill");
         var why = await UntilAsync("ill", answer => State(answer, "modules", "peak") == "fails");
-        why["summary"]!.ToString().ShouldMatch("^no module answers: module peak fails: .*no model of it");
+        why["summary"]!.ToString().ShouldMatch("^No module has a result. Module peak failed: .*no model of it");
         Next(why, 0).ShouldBe("analytics modules try peak --station ill");
-        State(await UntilAsync("well", answer => State(answer, "modules", "peak") == "answers"), "modules", "advice").ShouldBe("misses");
+        var well = await UntilAsync("well", answer => State(answer, "modules", "peak") == "answers");
+        State(well, "modules", "advice").ShouldBe("misses");
+        well["summary"]!.ToString().ShouldBe("OK. 1 of 2 modules has results.");
+        (await CommandRun.AtAsync(node, "station", "well", "why")).Output.ShouldContain("- The station has no data from SCHEDULE-DEVICE-METER.");
         var status = await CommandRun.AtAsync(node, "cluster", "status");
         status.Lines.ShouldContain(line => line.StartsWith("- node-1: module peak: its last call failed for station ill; the newest: ")
             && line.Contains("no model of it (") && line.EndsWith("); see: analytics station ill why"));
@@ -134,9 +141,9 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         (await NotesAsync()).Where(note => note.Contains("almost like", StringComparison.Ordinal)).ShouldHaveSingleItem()
             .ShouldBe("station cp-l0O1 is new, and CP-1001 is written almost like it: one may be a mistake; see: analytics station cp-l0O1 why");
         (await node.ReadAsync("/api/v1/stations/cp-l0O1/why"))["findings"]![0]!["what"]!.ToString()
-            .ShouldBe("the station is new, and CP-1001 is written almost like it: one may be a mistake");
+            .ShouldBe("The station is new, and its id is almost identical to \"CP-1001\". One of the ids may be misspelled.");
         (await node.ReadAsync("/api/v1/stations/CP-1001/why"))["findings"]![0]!["what"]!.ToString()
-            .ShouldBe("station cp-l0O1 is new, and written almost like it: its records may be meant for this one");
+            .ShouldBe("The new station \"cp-l0O1\" has an almost identical id. Its records may be intended for this station.");
 
         async Task<IReadOnlyList<string>> NotesAsync() => [.. (await node.ReadAsync("/health"))["notes"]!.AsArray().Select(note => note!.ToString())];
     }
@@ -147,10 +154,10 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await platform.SendRealtimeAsync("4403001");
         await UntilAsync("4403001", answer => (bool)answer["known"]!);
         var why = await node.ReadAsync("/api/v1/stations/440301/why");
-        why["summary"]!.ToString().ShouldBe("nobody has heard of station 440301; near it is 4403001");
+        why["summary"]!.ToString().ShouldBe("Station \"440301\" was not found. Did you mean \"4403001\"?");
         Next(why, 0).ShouldBe("analytics station 4403001 why");
-        (await node.GetAsync("/api/v1/stations/440301")).Body["error"]!.ToString().ShouldBe("no station '440301'; near it is 4403001");
-        (await node.ReadAsync("/api/v1/station/why?id=quite%20another"))["summary"]!.ToString().ShouldBe("nobody has heard of station quite another");
+        (await node.GetAsync("/api/v1/stations/440301")).Body["error"]!.ToString().ShouldBe("Station \"440301\" was not found. Did you mean \"4403001\"?");
+        (await node.ReadAsync("/api/v1/station/why?id=quite%20another"))["summary"]!.ToString().ShouldBe("Station \"quite another\" was not found.");
     }
 
     [Fact]
@@ -168,12 +175,13 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await node.WaitReadyAsync();
         await platform.SendRealtimeAsync("BER-01", "BER-O1");
         var why = await UntilAsync("BER-O1", answer => (bool)answer["known"]!);
-        why["findings"]![0]!["what"]!.ToString().ShouldBe("the station is new, and BER-01 is written almost like it: one may be a mistake");
+        why["findings"]![0]!["what"]!.ToString()
+            .ShouldBe("The station is new, and its id is almost identical to \"BER-01\". One of the ids may be misspelled.");
         Next(why, 0).ShouldBe("analytics station BER-01 why");
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Where(IsOfNew).ShouldHaveSingleItem()!.ToString()
             .ShouldBe("1 new station in the last hour: BER-O1; near it is BER-01");
         (await node.ReadAsync("/api/v1/stations/BER-01/why"))["findings"]!.AsArray()
-            .ShouldNotContain(finding => finding!["what"]!.ToString().StartsWith("the station is new"));
+            .ShouldNotContain(finding => finding!["what"]!.ToString().StartsWith("The station is new"));
     }
 
     [Fact]
@@ -183,7 +191,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await UntilAsync("S2", answer => State(answer, "modules", "peak") == "answers");
         (await CommandRun.AtAsync(node, "station", "S2", "pause")).Code.ShouldBe(0);
         var why = await node.ReadAsync("/api/v1/stations/S2/why");
-        why["summary"]!.ToString().ShouldBe("no module answers: the station is paused");
+        why["summary"]!.ToString().ShouldBe("The station is paused.");
         Next(why, 0).ShouldBe("analytics station S2 resume");
     }
 

@@ -3,7 +3,7 @@ import { h, number, svg } from "./parts.js";
 
 const HOUR = 3600000;
 const DAY = 24 * HOUR;
-const STEPS = [60000, 300000, 900000, HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR, DAY, 2 * DAY, 7 * DAY, 30 * DAY, 365 * DAY];
+const STEPS = [60000, 120000, 300000, 600000, 900000, 1800000, HOUR, 2 * HOUR, 3 * HOUR, 6 * HOUR, 12 * HOUR, DAY, 2 * DAY, 7 * DAY, 14 * DAY, 30 * DAY, 90 * DAY, 365 * DAY];
 const two = value => String(value).padStart(2, "0");
 
 function timeText(ms, step) {
@@ -19,8 +19,14 @@ function ticksOfTime(from, to, most) {
   const edge = (to - from) * 0.04;
   const ticks = [];
   for (let at = Math.ceil((from + edge) / step) * step; at <= to - edge; at += step) ticks.push([at, timeText(at, step)]);
-  return ticks;
+  if (ticks.length >= 2) return ticks;
+  // The range contains too few round times to show a scale.
+  return [0.15, 0.85].map(share => from + (to - from) * share)
+    .map(at => [at, step === STEPS[0] ? `${timeText(at, step)}:${two(new Date(at).getUTCSeconds())}` : timeText(at, step)]);
 }
+
+// Names come from records, so they can be missing, empty or made of invisible characters.
+export const labelOr = (name, fallback) => /[\p{L}\p{N}\p{P}\p{S}]/u.test(String(name ?? "").replace(/\p{Default_Ignorable_Code_Point}/gu, "")) ? String(name) : fallback;
 
 function ticksOfValue(low, high) {
   const rough = (high - low) / 3;
@@ -46,9 +52,10 @@ function runs(points) {
 const steps = run => run.flatMap((point, index) => index === 0 ? [point] : [[point[0], run[index - 1][1]], point]);
 
 // series: { name, points: [[ms, value], ...], stacked, expected, stepped }; bands: { from, to, kind, name }, a strip below the courses.
-export function timeChart({ name, unit = "", series, now = null, bands = [], low = 0, wide = false }) {
-  const drawn = series.filter(one => one.points.some(point => point[1] != null));
-  if (drawn.length === 0) return h("p", { class: "dim" }, `${name}: no values`);
+// range: [from, to] fixes the time axis, which is then drawn even without values.
+export function timeChart({ name, unit = "", series, now = null, bands = [], low = 0, wide = false, range = null, format = number }) {
+  const drawn = series.map((one, index) => ({ ...one, name: labelOr(one.name, `Series ${index + 1}`) })).filter(one => one.points.some(point => point[1] != null));
+  if (drawn.length === 0 && !range) return h("p", { class: "dim" }, `${name}: no data`);
   const base = new Map();
   const lines = drawn.map((one, index) => {
     if (!one.stacked) return { ...one, index, shown: one.points };
@@ -59,7 +66,8 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
   });
   const times = lines.flatMap(line => line.shown.map(point => point[0]));
   const values = lines.flatMap(line => line.shown.map(point => point[1])).filter(value => value != null);
-  let [from, to] = [times.reduce((least, at) => Math.min(least, at)), times.reduce((most, at) => Math.max(most, at))];
+  if (values.length === 0) values.push(0);
+  let [from, to] = range ?? [times.reduce((least, at) => Math.min(least, at)), times.reduce((most, at) => Math.max(most, at))];
   if (from === to) [from, to] = [from - HOUR, to + HOUR];
   const least = Math.min(low ?? Infinity, values.reduce((one, other) => Math.min(one, other)));
   const highest = values.reduce((one, other) => Math.max(one, other));
@@ -67,7 +75,7 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
   const usual = [...values].sort((one, other) => one - other)[Math.floor(values.length * 0.95)];
   const isCut = usual > 0 && highest > 20 * usual;
   const most = isCut ? 1.5 * usual : highest;
-  const [floor, ceiling] = least === most ? [least - 1, most + 1] : [least, most + (most - least) * 0.06];
+  const [floor, ceiling] = least === most ? [least === low ? least : least - 1, most + 1] : [least, most + (most - least) * 0.06];
   const x = at => ((at - from) / (to - from) * 1000).toFixed(1);
   const y = value => ((ceiling - value) / (ceiling - floor) * 100).toFixed(2);
   const place = ([at, value]) => `${x(at)},${y(value)}`;
@@ -92,17 +100,18 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
   const all = [...new Set(times)].sort((one, other) => one - other);
   let place_ = null;
   const read = index => {
+    if (all.length === 0) return;
     place_ = Math.max(0, Math.min(all.length - 1, index));
     const at = all[place_];
     cursor.hidden = false;
     cursor.style.left = `${x(at) / 10}%`;
     const band = bands.find(one => one.from <= at && at < one.to);
     reading.textContent = [momentText(at), ...drawn.map(line => [line.name, line.points.find(point => point[0] === at)?.[1]])
-      .filter(([, value]) => value != null).map(([label, value]) => `${label} ${number(value)}`), band?.name].filter(Boolean).join(" · ");
+      .filter(([, value]) => value != null).map(([label, value]) => `${label}: ${format(value)}`), band?.name].filter(Boolean).join(" · ");
   };
   const area = h("div", {
     class: "plot", tabindex: 0, role: "img",
-    "aria-label": `${name}${unit && `, ${unit}`}: ${drawn.map(line => { const last = line.points.findLast(point => point[1] != null); return `${line.name} ${number(last[1])} at ${momentText(last[0])}`; }).join("; ")}. Arrow keys read it.`,
+    "aria-label": `${name}${unit && `, ${unit}`}: ${drawn.map(line => { const last = line.points.findLast(point => point[1] != null); return `${line.name}: ${format(last[1])} at ${momentText(last[0])}`; }).join("; ") || "no data"}. Use the arrow keys to read values.`,
     onpointermove: event => {
       const box = area.getBoundingClientRect();
       const at = from + (event.clientX - box.left) / box.width * (to - from);
@@ -116,14 +125,15 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
       read((place_ ?? all.length - 1) + way);
     },
   }, plot, cursor);
-  return h("figure", { class: wide ? "chart wide" : "chart", "data-drawn": JSON.stringify([name, series, now && Math.round(now / 60000), bands]) },
+  return h("figure", { class: wide ? "chart wide" : "chart", "data-drawn": JSON.stringify([name, series, now && Math.round(now / 60000), bands, range]) },
     h("figcaption", null, h("b", null, name), unit && h("small", null, ` ${unit}`),
-      isCut && h("small", { class: "warn" }, ` single values up to ${number(highest)} are beyond this scale`),
+      drawn.length === 0 && h("small", null, " (no data)"),
+      isCut && h("small", { class: "warn" }, ` Outliers up to ${format(highest)} exceed the scale.`),
       h("span", { class: "legend" }, drawn.length > 1 && lines.map(line => h("span", { class: `key ${tone(line)}` }, line.name)),
         [...new Map(bands.map(band => [band.kind, band])).values()].map(band => h("span", { class: `key band ${band.kind}` }, band.name)))),
     h("div", { class: "axes" },
       h("div", { class: "scale" }, ticksOfValue(floor, ceiling).map(value => {
-        const label = h("span", null, number(value));
+        const label = h("span", null, value === 0 ? "0" : format(value));
         label.style.top = `${y(value)}%`;
         return label;
       })),

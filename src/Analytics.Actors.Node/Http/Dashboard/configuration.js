@@ -11,11 +11,11 @@ export async function configuration([], query) {
     // What somebody types must not be overwritten.
     once: true,
     content: [
-      h("div", { class: "head" }, h("h1", null, "Configuration"), h("span", { class: "quiet" }, `version ${shown.version} by ${shown.by || "nobody named"}, ${moment(shown.applied)}${shown.version === shown.current ? ", which runs" : `; version ${shown.current} runs`}`)),
-      behind.length > 0 && h("p", { class: "warn" }, `Not yet on version ${shown.current}: ${behind.map(node => `${node.node} (${node.version})`).join(", ")}`),
-      card("pipeline.json", "change it here, look at what it would do, then apply it", editor(shown)),
-      before && card(`What differs from version ${other}`, null, difference(before.text, shown.text)),
-      card("Versions", null, table([["version", "n"], ["applied"], ["by"], ["comment"]], shown.history.map(one => [
+      h("div", { class: "head" }, h("h1", null, "Configuration"), h("span", { class: "quiet" }, `Version ${shown.version}${shown.version === shown.current ? " (active)" : ""}, applied${shown.by ? ` by ${shown.by}` : ""} on ${moment(shown.applied)}.${shown.version === shown.current ? "" : ` The active version is ${shown.current}.`}`)),
+      behind.length > 0 && h("p", { class: "warn" }, `Nodes that do not run version ${shown.current} yet: ${behind.map(node => `${node.node} (${node.version})`).join(", ")}`),
+      card("pipeline.json", "edit the pipeline, preview the changes, then apply them", editor(shown)),
+      before && card(`Changes since version ${other}`, null, difference(before.text, shown.text)),
+      card("Versions", null, table([["Version", "n"], ["Applied"], ["Applied by"], ["Comment"]], shown.history.map(one => [
         link(`configuration?version=${one.version}`, one.version), [moment(one.applied), "word"], one.by, [one.comment, "break"]]))),
     ],
   };
@@ -27,18 +27,18 @@ function editor(shown) {
   const outcome = h("div", { role: "status" });
   const apply = h("button", {
     type: "button", disabled: true,
-    onclick: () => steer("Apply", `It becomes version ${shown.current + 1}, and every node takes it over.`, "api/v1/config/apply", { text: text.value, expected: shown.current, comment: "by the dashboard" },
+    onclick: () => steer("Apply", `The pipeline will be stored as version ${shown.current + 1} and applied on every node.`, "api/v1/config/apply", { text: text.value, expected: shown.current, comment: "Applied from the dashboard" },
       () => "Applied."),
   }, "Apply");
   text.oninput = () => { apply.disabled = true; };
   const look = async () => {
     const found = await plan(text.value).catch(failure => ({ refused: true, problems: [failure.message], changes: [], routing: [], warnings: [], refusals: [] }));
     apply.disabled = found.refused || found.unchanged || found.problems.length > 0;
-    outcome.replaceChildren(found.unchanged ? h("p", null, "It says the same as the version that runs.") : "", ...[["bad", [...found.problems, ...found.refusals || []]], ["warn", found.warnings]]
+    outcome.replaceChildren(found.unchanged ? h("p", null, "No changes. The pipeline is equivalent to the active version.") : "", ...[["bad", [...found.problems, ...found.refusals || []]], ["warn", found.warnings]]
       .flatMap(([kind, lines]) => lines.map(line => h("p", { class: `${kind} break` }, typeof line === "string" ? line : JSON.stringify(line)))),
-      found.changes.length > 0 ? table([["what"], ["change"], ["effect"]], found.changes.map(change => [[change.what, "break"], [change.change, "break"], change.effect])) : "");
+      found.changes.length > 0 ? table([["Item"], ["Change"], ["Effect"]], found.changes.map(change => [[change.what, "break"], [change.change, "break"], change.effect])) : "");
   };
-  return [text, h("p", { class: "buttons" }, h("button", { type: "button", class: "strong", onclick: look }, "What would it do?"), apply), outcome];
+  return [text, h("p", { class: "buttons" }, h("button", { type: "button", class: "strong", onclick: look }, "Preview changes"), apply), outcome];
 }
 
 // Lines that one text has and the other has not, with their surroundings, by the longest common part.
@@ -48,8 +48,8 @@ function difference(before, after) {
   while (head < old.length && head < made.length && old[head] === made[head]) head++;
   while (tail < old.length - head && tail < made.length - head && old.at(-1 - tail) === made.at(-1 - tail)) tail++;
   const [one, other] = [old.slice(head, old.length - tail), made.slice(head, made.length - tail)];
-  if (one.length === 0 && other.length === 0) return h("p", { class: "dim" }, "nothing");
-  if (one.length * other.length > 4e6) return h("p", { class: "dim" }, `${one.length} lines became ${other.length}`);
+  if (one.length === 0 && other.length === 0) return h("p", { class: "dim" }, "No changes.");
+  if (one.length * other.length > 4e6) return h("p", { class: "dim" }, `The difference is too large to show: ${one.length} lines were replaced by ${other.length} lines.`);
   const common = Array.from({ length: one.length + 1 }, () => new Uint32Array(other.length + 1));
   for (let i = one.length - 1; i >= 0; i--) for (let j = other.length - 1; j >= 0; j--)
     common[i][j] = one[i] === other[j] ? common[i + 1][j + 1] + 1 : Math.max(common[i + 1][j], common[i][j + 1]);

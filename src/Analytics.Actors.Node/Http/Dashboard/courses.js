@@ -1,4 +1,6 @@
 // Finds what can be drawn in a module's input or result: lists of numbers that run beside a list of times, whatever their names are.
+import { labelOr } from "./chart.js";
+
 const HOUR = 3600000;
 const TIME = /^\d{4}-\d\d-\d\d[ T]\d\d:\d\d/;
 
@@ -9,7 +11,7 @@ const isNumber = value => value === null || typeof value === "number";
 const areNumbers = list => Array.isArray(list) && list.length > 1 && list.every(isNumber) && list.some(value => value !== null);
 const areRows = list => Array.isArray(list) && list.length > 1 && list.every(row => Array.isArray(row) && row.every(isNumber)) && list.some(row => row.length > 0);
 
-const UNITS = [[/kwh$/i, "kWh"], [/percent$|soc$/i, "%"], [/irradiance/i, "W/m²"], [/price|fee$/i, "a kWh"], [/kw$|power|load/i, "kW"], [/temp/i, "°C"]];
+const UNITS = [[/kwh$/i, "kWh"], [/percent$|soc$/i, "%"], [/irradiance/i, "W/m²"], [/price|fee$/i, "per kWh"], [/kw$|power|load/i, "kW"], [/temp/i, "°C"]];
 const unitOf = name => UNITS.find(([pattern]) => pattern.test(name))?.[1] ?? "";
 
 // [{ name, unit, points, stacked }]
@@ -26,9 +28,14 @@ export function coursesOf(members) {
     if (!rows) found.push({ name, unit, stepped: /price|fee/i.test(name), points: times.map((at, index) => [at, value[index]]) });
     else {
       const width = Math.max(...value.map(row => row.length));
-      const keys = all.find(([, list]) => Array.isArray(list) && list.length === width && list.every(key => typeof key === "string" && timeOf(key) == null))?.[1];
+      const [keysName, keys] = all.find(([, list]) => Array.isArray(list) && list.length === width && list.every(key => typeof key === "string" && timeOf(key) == null)) ?? [];
+      const isByGun = /gun/i.test(keysName ?? name);
+      const label = key => {
+        const id = keys ? labelOr(keys[key], "") : `${key + 1}`;
+        return isByGun ? id ? `Gun ${id}` : "Gun without id" : keys && id || `Series ${key + 1}`;
+      };
       for (let key = 0; key < width; key++)
-        found.push({ name: keys?.[key] ?? `${key + 1}`, group: name, unit, stacked: true, points: times.map((at, index) => [at, value[index][key] ?? null]) });
+        found.push({ name: label(key), group: name, unit, stacked: true, points: times.map((at, index) => [at, value[index][key] ?? null]) });
     }
   }
   return found.filter(course => course.stacked || !isSum(course, found));
@@ -83,7 +90,7 @@ export function tariffOf(members, kinds) {
     return value.feeNo.map(code => {
       const kind = kinds?.[code] ?? code;
       const fees = ["ElectricFee", "ServerFee"].map(fee => value[kind + fee]).filter(fee => typeof fee === "number");
-      return { kind, price: fees.length > 0 ? fees.reduce((total, fee) => total + fee, 0) : null };
+      return { kind: labelOr(kind, "Unnamed tariff period"), price: fees.length > 0 ? fees.reduce((total, fee) => total + fee, 0) : null };
     });
   }
   return null;

@@ -29,7 +29,7 @@ async function refresh() {
   const page = PAGES[name];
   let again = true;
   try {
-    const made = page ? await page(rest, query) : { title: "No such page", content: [h("h1", null, "No such page"), link("", "Overview")] };
+    const made = page ? await page(rest, query) : { title: "Page not found", content: [h("h1", null, "Page not found"), link("", "Overview")] };
     // Somebody has gone on meanwhile.
     if (mine !== round) return;
     $("access").hidden = true;
@@ -71,7 +71,7 @@ async function showHealth() {
     $("status").title = health.problems.join("\n");
     $("identity").textContent = `${health.group} / ${health.node} · version ${health.version} ·`;
   } catch (failure) {
-    $("status").textContent = failure instanceof TokenWanted ? access.token ? "token refused" : "token wanted" : "no answer";
+    $("status").textContent = failure instanceof TokenWanted ? access.token ? "token rejected" : "token required" : "unreachable";
     $("status").className = `pill ${failure instanceof TokenWanted ? "warn" : "bad"}`;
   }
 }

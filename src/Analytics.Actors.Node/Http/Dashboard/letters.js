@@ -1,4 +1,4 @@
-import { card, count, get, h, link, moment, stationLink, steerButton, table } from "./parts.js";
+import { card, count, get, h, link, moment, plural, stationLink, steerButton, table } from "./parts.js";
 
 const PAGE = 50;
 
@@ -8,21 +8,21 @@ export async function letters([id], query) {
   const list = await get(`api/v1/dead-letters?${new URLSearchParams({ state: "open", ...filter, limit: PAGE })}`);
   const { after, ...same } = filter;
   const narrow = (name, value) => link(`dead-letters?${new URLSearchParams({ ...same, [name]: value })}`, value, "break");
-  const said = outcome => `${count(outcome.done.length)} ${outcome.state}${outcome.more ? ", and there are more" : ""}${outcome.refused.length > 0
-    ? `; not ${outcome.refused.slice(0, 5).map(one => `${one.letter}: ${one.why}`).join("; ")}` : ""}.`;
-  const which = Object.entries(same).map(([name, value]) => `${name} ${value}`).join(", ") || "all that are open";
+  const said = outcome => `${plural(outcome.done.length, "dead letter")} ${outcome.state}.${outcome.more ? " More dead letters match; repeat the command to process them." : ""}${outcome.refused.length > 0
+    ? ` Rejected: ${outcome.refused.slice(0, 5).map(one => `${one.letter}: ${one.why}`).join("; ")}` : ""}`;
+  const which = Object.keys(same).length > 0 ? `dead letters with ${Object.entries(same).map(([name, value]) => `${name} "${value}"`).join(", ")}` : "open dead letters";
   const body = Object.keys(same).length > 0 ? same : { all: true };
   return {
     title: "Dead letters",
     content: [
-      h("div", { class: "head" }, h("h1", null, "Dead letters"), h("span", { class: "quiet" }, "what could not be used, with its cause and the bytes that came"),
+      h("div", { class: "head" }, h("h1", null, "Dead letters"), h("span", { class: "quiet" }, "records that could not be processed, with the reason and the original value"),
         list.length > 0 && h("span", { class: "buttons" },
-          steerButton("Replay these", "Replay", `They go through the normal path again, once their cause is mended: ${which}.`, "api/v1/dead-letters/replay", body, said),
-          steerButton("Discard these", "Discard", `They are closed, and count no more: ${which}.`, "api/v1/dead-letters/discard", body, said))),
-      Object.keys(same).length > 0 && h("p", null, `Only ${which}. `, link("dead-letters", "All that are open")),
+          steerButton("Replay all", "Replay", `All ${which} will be processed again. Fix the cause first.`, "api/v1/dead-letters/replay", body, said),
+          steerButton("Discard all", "Discard", `All ${which} will be closed without being processed.`, "api/v1/dead-letters/discard", body, said))),
+      Object.keys(same).length > 0 && h("p", null, `Showing only ${which}. `, link("dead-letters", "Show all open dead letters")),
       reasons(list, narrow),
-      card(null, null, table([["letter"], ["written"], ["topic"], ["station"], ["reason"], ["detail"]], list.map(one => [[link(`dead-letters/${one.id}`, one.id), "word"],
-        [moment(one.timestamp), "word"], narrow("topic", one.topic), one.station ? narrow("station", one.station) : "", narrow("reason", one.reason), [one.detail, "break"]]), "none"),
+      card(null, null, table([["Id"], ["Created"], ["Topic"], ["Station"], ["Reason"], ["Detail"]], list.map(one => [[link(`dead-letters/${one.id}`, one.id), "word"],
+        [moment(one.timestamp), "word"], narrow("topic", one.topic), one.station ? narrow("station", one.station) : "", narrow("reason", one.reason), [one.detail, "break"]]), "No dead letters."),
       list.length === PAGE && link(`dead-letters?${new URLSearchParams({ ...same, after: list.at(-1).id })}`, "Next page")),
     ],
   };
@@ -39,19 +39,19 @@ async function letter(id) {
   const shown = await get(`api/v1/dead-letters/${encodeURIComponent(id)}`);
   const bytes = Uint8Array.from(atob(shown.bytes || ""), one => one.charCodeAt(0));
   const one = { ids: [shown.id] };
-  const said = outcome => outcome.refused.length > 0 ? outcome.refused[0].why : `It is ${outcome.state}.`;
+  const said = outcome => outcome.refused.length > 0 ? outcome.refused[0].why : `The dead letter was ${outcome.state}.`;
   return {
     title: `Dead letter ${shown.id}`,
     content: [
       h("div", { class: "head" }, h("h1", null, `Dead letter ${shown.id}`), h("span", { class: `pill ${shown.state === "open" ? "warn" : ""}` }, shown.state),
         shown.state === "open" && h("span", { class: "buttons" },
-          !shown.not_replayable && steerButton("Replay", "Replay", "It goes through the normal path again, once its cause is mended.", "api/v1/dead-letters/replay", one, said),
-          steerButton("Discard", "Discard", "It is closed, and counts no more.", "api/v1/dead-letters/discard", one, said))),
-      card(null, null, h("p", { class: "strong break" }, `${shown.reason}: ${shown.detail}`), shown.not_replayable && h("p", { class: "warn" }, `It cannot be replayed: ${shown.not_replayable}`),
-        h("dl", null, [["station", shown.station && stationLink(shown.station)], ["record", `${shown.topic}, partition ${shown.partition}, offset ${shown.offset}, item ${shown.index}`],
-          ["written", moment(shown.timestamp)], ["record's time", moment(shown.record_timestamp)], ["replay of", shown.replay_of && link(`dead-letters/${shown.replay_of}`, shown.replay_of)],
-          ["changed by", shown.changed_by]].filter(([, value]) => value).map(([name, value]) => [h("dt", null, name), h("dd", { class: "break" }, value)]))),
-      card("What came", `${count(shown.length)} bytes${shown.kept < shown.length ? `, of which the first ${count(shown.kept)} were kept` : ""}`, value(bytes, shown.detail)),
+          !shown.not_replayable && steerButton("Replay", "Replay", "The record will be processed again. Fix the cause first.", "api/v1/dead-letters/replay", one, said),
+          steerButton("Discard", "Discard", "The dead letter will be closed without being processed.", "api/v1/dead-letters/discard", one, said))),
+      card(null, null, h("p", { class: "strong break" }, `${shown.reason}: ${shown.detail}`), shown.not_replayable && h("p", { class: "warn" }, `This dead letter cannot be replayed: ${shown.not_replayable}`),
+        h("dl", null, [["Station", shown.station && stationLink(shown.station)], ["Source", `${shown.topic}, partition ${shown.partition}, offset ${shown.offset}, item ${shown.index}`],
+          ["Created", moment(shown.timestamp)], ["Record timestamp", moment(shown.record_timestamp)], ["Replay of", shown.replay_of && link(`dead-letters/${shown.replay_of}`, shown.replay_of)],
+          ["Changed by", shown.changed_by]].filter(([, value]) => value).map(([name, value]) => [h("dt", null, name), h("dd", { class: "break" }, value)]))),
+      card("Original value", `${count(shown.length)} bytes${shown.kept < shown.length ? `, truncated to the first ${count(shown.kept)}` : ""}`, value(bytes, shown.detail)),
     ],
   };
 }

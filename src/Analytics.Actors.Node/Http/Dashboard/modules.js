@@ -1,6 +1,8 @@
-import { card, clock, count, get, h, link, moduleLink, number, since, span, stationLink, steerButton, sum, table } from "./parts.js";
+import { callTime, card, clock, count, get, h, link, moduleLink, number, plural, since, stationLink, steerButton, sum, table, took } from "./parts.js";
 import { sparkline } from "./chart.js";
 import { modulesTable } from "./overview.js";
+
+const OUTCOMES = { result: "Results", nothing: "No result", error: "Errors", timeout: "Timeouts" };
 
 export async function modules() {
   return { title: "Modules", content: [h("h1", null, "Modules"), card(null, null, modulesTable(await get("api/v1/modules")))] };
@@ -19,25 +21,25 @@ export async function module([name]) {
   return {
     title: name,
     content: [
-      h("div", { class: "head" }, h("h1", { class: "break" }, name), !shown.enabled && h("span", { class: "pill" }, "not enabled"),
-        h("span", { class: "buttons" }, steerButton("Reload", "Reload", `Every node takes up the code of ${name} anew; calls that run are finished by the old one.`,
+      h("div", { class: "head" }, h("h1", { class: "break" }, name), !shown.enabled && h("span", { class: "pill" }, "disabled"),
+        h("span", { class: "buttons" }, steerButton("Reload", "Reload", `Every node will reload the code of module ${name}. Running calls finish with the old code.`,
           "api/v1/modules/reload", { module: name }, said => {
             const refused = said.nodes.filter(node => node.problem);
-            return refused.length > 0 ? refused.map(node => `${node.node}: ${node.problem}`).join("; ") : `${said.nodes.length} nodes run the new code.`;
+            return refused.length > 0 ? refused.map(node => `${node.node}: ${node.problem}`).join("; ") : `Reloaded on ${plural(said.nodes.length, "node")}.`;
           }))),
       (shown.problems || []).length > 0 && h("section", { class: "card alarm" }, shown.problems.map(text => h("pre", { class: "bad" }, text))),
       h("div", { class: "tiles" }, Object.entries(shown.calls).map(([outcome, value]) =>
-        h("div", { class: "tile" }, h("span", { class: "quiet" }, outcome), h("b", { class: value > 0 && ["error", "timeout"].includes(outcome) ? "bad" : "" }, count(value)))),
-        h("div", { class: "tile" }, h("span", { class: "quiet" }, "a call takes"), h("b", null, ended === 0 ? "–" : span(shown.call_seconds / ended)))),
-      failed.length > 0 && card("Failed", "the last answer of a station was an error", table([["station"], ["when"], ["attempts", "n"], ["why"]],
+        h("div", { class: "tile" }, h("span", { class: "quiet" }, OUTCOMES[outcome] ?? outcome), h("b", { class: value > 0 && ["error", "timeout"].includes(outcome) ? "bad" : "" }, count(value)))),
+        h("div", { class: "tile" }, h("span", { class: "quiet" }, "Mean duration"), h("b", null, ended === 0 ? "–" : callTime(shown.call_seconds / ended)))),
+      failed.length > 0 && card("Failed calls", "stations whose latest call ended with an error", table([["Station"], ["Completed"], ["Attempts", "n"], ["Error"]],
         failed.map(one => [stationLink(one.station), [since(one.time, now), "word"], count(one.attempt), h("pre", null, one.reason)]))),
-      raised.length > 0 && card("Tracebacks", "the newest that were logged", raised.map(line =>
+      raised.length > 0 && card("Tracebacks", "most recent first", raised.map(line =>
         h("details", { "data-key": line.number, open: line === raised[0] }, h("summary", null, `${clock(line.time)} on ${line.node}`), h("pre", null, line.message.slice(said.length))))),
-      card("Results", "the newest of each station", resultsTable(newest, now)),
-      card("Slowest", "last calls", table([["station"], ["took", "n"], ["when"]], slowest.map(one => [stationLink(one.station), `${count(one.took_ms)} ms`, [since(one.time, now), "word"]]))),
-      card("What it is", null, h("dl", null, fact("reads", shown.topics.join(", ")), fact("needs the results of", shown.depends_on.length > 0 && shown.depends_on.map(other => [moduleLink(other), " "])),
-        fact("writes to", shown.output), fact("code", shown.code), fact("versions", Object.entries(shown.versions).map(([version, nodes]) => `${version} on ${nodes}`).join(", ")),
-        fact("runs in", shown.processes == null ? "the node" : `${shown.processes} processes of its own`), fact("pool", shown.pool))),
+      card("Results", "the latest result per station", resultsTable(newest, now)),
+      card("Slowest calls", "among the latest call of each station", table([["Station"], ["Duration", "n"], ["Completed"]], slowest.map(one => [stationLink(one.station), took(one), [since(one.time, now), "word"]]), "No recent calls.")),
+      card("Details", null, h("dl", null, fact("Input topics", shown.topics.join(", ")), fact("Depends on", shown.depends_on.length > 0 && shown.depends_on.map(other => [moduleLink(other), " "])),
+        fact("Output topic", shown.output), fact("Code", shown.code), fact("Versions", Object.entries(shown.versions).map(([version, nodes]) => `${version} on ${nodes}`).join(", ")),
+        fact("Runs in", shown.processes == null ? "the node's process" : `${shown.processes} worker ${shown.processes === 1 ? "process" : "processes"}`), fact("Pool", shown.pool))),
     ],
   };
 }
@@ -52,6 +54,6 @@ function resultsTable(answers, now) {
     [([, value]) => value && typeof value === "object" && !isCourse(value), 2]].flatMap(([fits, most]) => all.filter(fits).slice(0, most)).map(([name]) => name);
   const cell = value => value == null ? "" : typeof value === "number" ? number(value) : isCourse(value) ? sparkline(value) : Array.isArray(value) ? [`${value.length} values`, "dim"]
     : typeof value === "object" ? ["{…}", "dim"] : [String(value).slice(0, 60), "break"];
-  return table([["station"], ["when"], ...names.map(name => [name])], given.map(one => [stationLink(one.station), [since(one.time, now), "word"], ...names.map(name => cell(one.result[name]))]),
-    "no result since its shards began to run here");
+  return table([["Station"], ["Completed"], ...names.map(name => [name])], given.map(one => [stationLink(one.station), [since(one.time, now), "word"], ...names.map(name => cell(one.result[name]))]),
+    "No recent results.");
 }

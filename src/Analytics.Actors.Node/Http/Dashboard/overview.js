@@ -1,7 +1,8 @@
-import { alarm, card, clock, count, get, h, link, moduleLink, number, sentence, since, span, stationLink, sum, table } from "./parts.js";
+import { alarm, callTime, card, clock, count, get, h, link, moduleLink, number, plural, sentence, since, span, stationLink, sum, table } from "./parts.js";
 import { timeChart } from "./chart.js";
 
 const STEP = 15;
+const SHORTEST_RANGE_MS = 300000;
 
 export async function overview() {
   const [health, status, modules, sources, counters, history, problems, shards, nodes, batches] = await Promise.all([
@@ -14,17 +15,18 @@ export async function overview() {
     content: [
       wrong(health),
       h("div", { class: "tiles" }, tiles(health, status, sources, counters)),
+      history.length === 0 && h("p", { class: "card dim" }, "No records were received in the last hour."),
       h("div", { class: "charts four" }, lastHour(history, now)),
-      card("Modules", "since the nodes' start", modulesTable(modules)),
-      card("Sources", "records read, and what is left", sourcesTable(sources, counters.records_fetched, now)),
-      card("Latest problems", null, table([["time"], ["kind"], ["station"], ["times", "n"], ["what"]], alike(problems.problems).map(problem => [
-        [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [problem.text, "break"]]), "none since the start")),
-      card("Nodes", "the oldest places the shards", nodesTable(nodes)),
+      card("Modules", "totals since the nodes started", modulesTable(modules)),
+      card("Sources", "records read and consumer lag", sourcesTable(sources, counters.records_fetched, now)),
+      card("Recent problems", null, table([["Time"], ["Kind"], ["Station"], ["Count", "n"], ["Message"]], alike(problems.problems).map(problem => [
+        [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [problem.text, "break"]]), "No problems since the nodes started.")),
+      card("Nodes", "the oldest node allocates the shards", nodesTable(nodes)),
       h("details", { class: "card" }, h("summary", null, h("h2", null, "Shards and batches")),
         h("div", { class: "shards" }, shards.map(shard)),
-        table([["batch"], ["module"], ["answered", "n"], ["deadline in", "n"]], batches.map(batch => [
+        table([["Batch"], ["Module"], ["Outcomes", "n"], ["Deadline in", "n"]], batches.map(batch => [
           [batch.batch_id, "break"], moduleLink(batch.module), batch.ended == null && batch.open ? `${batch.answered} of ${batch.expected}` : count(batch.answered),
-          batch.ended != null ? "over" : batch.deadline == null ? "–" : span(Math.max(0, batch.deadline - now) / 1000)]), "no batch is open")),
+          batch.ended != null ? "closed" : batch.deadline == null ? "–" : span(Math.max(0, batch.deadline - now) / 1000)]), "No open batches.")),
     ],
   };
 }
@@ -34,7 +36,7 @@ function wrong({ problems, notes }) {
   const line = kind => text => h("li", { class: `${kind} break` }, sentence(text));
   const shown = notes.slice(0, 5);
   return h("section", { class: `card ${problems.length > 0 ? "alarm" : ""}` },
-    h("h1", null, problems.length > 0 ? "Something is wrong" : notes.length > 0 ? "It works; this may need a look" : "All is well"),
+    h("h1", null, problems.length > 0 ? "Problems detected" : notes.length > 0 ? "OK, with warnings" : "OK"),
     problems.length + notes.length > 0 && h("ul", { class: "findings" }, problems.map(line("bad")), shown.map(line(""))),
     notes.length > shown.length && h("details", null, h("summary", null, `${notes.length - shown.length} more`), h("ul", null, notes.slice(shown.length).map(line("")))));
 }
@@ -57,20 +59,21 @@ function tiles(health, status, sources, counters) {
   const oldest = Math.max(0, ...owed.map(calls => calls.oldest_seconds ?? 0));
   const tile = (name, value, kind, address) => h("div", { class: "tile" }, h("span", { class: "quiet" }, address ? link(address, name) : name), h("b", { class: kind }, value));
   return [
-    tile("stations", count(health.station_count), "", "stations"),
-    tile("records waiting", count(lag), lag > 1000 ? "warn" : ""),
-    tile("calls owed", count(sum(owed, calls => calls.calls)), oldest >= 10 ? "warn" : ""),
-    oldest >= 10 && tile("the oldest for", span(oldest), "warn"),
-    tile("uploads", count(sum(Object.values(counters.uploads), value => value))),
-    tile("stuck calls", count(health.stuck_calls.length), health.stuck_calls.length > 0 ? "bad" : ""),
+    tile("Stations", count(health.station_count), "", "stations"),
+    tile("Lag (records)", count(lag), lag > 1000 ? "warn" : ""),
+    tile("Pending calls", count(sum(owed, calls => calls.calls)), oldest >= 10 ? "warn" : ""),
+    oldest >= 10 && tile("Oldest pending call", span(oldest), "warn"),
+    tile("Uploads", count(sum(Object.values(counters.uploads), value => value))),
+    tile("Stuck calls", count(health.stuck_calls.length), health.stuck_calls.length > 0 ? "bad" : ""),
   ];
 }
 
 // What happened in no step is zero, not a hole: the node was there.
 function lastHour(steps, now) {
-  if (steps.length === 0) return h("p", { class: "card dim" }, "No record has come in the last hour.");
   const zone = -new Date(now).getTimezoneOffset() * 60000;
-  const begin = steps[0].time;
+  const end = Math.floor(now / (STEP * 1000)) * STEP * 1000;
+  const begin = steps[0]?.time ?? end;
+  const range = [Math.min(begin, end - SHORTEST_RANGE_MS) + zone, end + zone];
   const byTime = new Map(steps.map(step => [step.time, step]));
   // The newest step has not ended.
   const times = [];
@@ -78,22 +81,22 @@ function lastHour(steps, now) {
   const course = (name, of) => ({ name, points: times.map(at => [at + zone, of(byTime.get(at) || {})]) });
   const rate = member => step => (step[member] || 0) / STEP;
   return [
-    timeChart({ name: "Records", unit: "a second", series: [course("records", rate("records"))] }),
-    timeChart({ name: "Results", unit: "a second", series: [course("results", rate("results"))] }),
-    timeChart({ name: "Waiting for an answer", unit: "s", series: [
-      course("mean", step => step.answers ? step.waited_ms / step.answers / 1000 : null), course("longest", step => step.answers ? step.longest_ms / 1000 : null)] }),
-    timeChart({ name: "Errors", unit: "in 15 s", series: [course("failed calls", step => step.errors || 0), course("dead letters", step => step.dead_letters || 0)] }),
+    timeChart({ name: "Records", unit: "per second", range, series: [course("Records", rate("records"))] }),
+    timeChart({ name: "Results", unit: "per second", range, series: [course("Results", rate("results"))] }),
+    timeChart({ name: "Call latency", unit: "from input to outcome", range, format: ms => span(ms / 1000), series: [
+      course("Mean", step => step.answers ? step.waited_ms / step.answers : null), course("Maximum", step => step.answers ? step.longest_ms : null)] }),
+    timeChart({ name: "Errors", unit: "per 15 s", range, series: [course("Failed calls", step => step.errors || 0), course("Dead letters", step => step.dead_letters || 0)] }),
   ];
 }
 
 export function modulesTable(modules) {
-  return table([["module"], ["results", "n"], ["nothing", "n"], ["errors", "n"], ["timeouts", "n"], ["a call takes", "n"], ["waiting", "n"], ["open batches", "n"], ["uploads", "n"]],
+  return table([["Module"], ["Results", "n"], ["No result", "n"], ["Errors", "n"], ["Timeouts", "n"], ["Mean duration", "n"], ["Queued calls", "n"], ["Open batches", "n"], ["Uploads", "n"]],
     modules.filter(module => module.enabled || sum(Object.values(module.calls), value => value) > 0).map(module => {
       const calls = module.calls;
       const ended = sum(Object.values(calls), value => value);
-      return [[h("span", null, moduleLink(module.module), !module.installed && h("span", { class: "bad" }, " no code")), ""], count(calls.result), [count(calls.nothing), "dim"],
-        alarm(calls.error), alarm(calls.timeout), ended === 0 ? "–" : span(module.call_seconds / ended), count(module.calls_waiting), count(module.batches_open), count(module.uploads)];
-    }), "no module is enabled");
+      return [[h("span", null, moduleLink(module.module), !module.installed && h("span", { class: "bad" }, " not installed")), ""], count(calls.result), [count(calls.nothing), "dim"],
+        alarm(calls.error), alarm(calls.timeout), ended === 0 ? "–" : callTime(module.call_seconds / ended), count(module.calls_waiting), count(module.batches_open), count(module.uploads)];
+    }), "No modules are enabled.");
 }
 
 function sourcesTable(sources, fetched, now) {
@@ -104,22 +107,22 @@ function sourcesTable(sources, fetched, now) {
     const newest = Math.max(0, ...parts.map(part => part.last_record || 0));
     const lag = sum(parts, part => part.lag);
     return [[name, "break"], count(fetched[name] || 0), number(sum(parts, part => part.records_per_second)), [count(lag), lag > 1000 ? "warn" : ""], [since(newest || null, now), "word"],
-      note ? [note.stopped ? `partition ${note.partition} stopped: ${note.stopped}` : `partition ${note.partition} skipped ${note.gap.from ?? "?"} to ${note.gap.to ?? "?"}: ${note.gap.reason}`, note.stopped ? "bad" : "warn"] : ""];
+      note ? [note.stopped ? `Partition ${note.partition} is stopped: ${note.stopped}` : `Partition ${note.partition} skipped offsets ${note.gap.from ?? "?"} to ${note.gap.to ?? "?"}: ${note.gap.reason}`, note.stopped ? "bad" : "warn"] : ""];
   };
   const all = [...topics].sort((one, other) => one[0] < other[0] ? -1 : 1);
   const isQuiet = ([name, parts]) => !fetched[name] && !parts.some(part => part.stopped || part.gap || part.lag > 0);
   const quiet = all.filter(isQuiet);
-  const columns = [["topic"], ["records", "n"], ["a second", "n"], ["left", "n"], ["newest"], [""]];
-  return [table(columns, all.filter(topic => !isQuiet(topic)).map(line), "no record has been read yet"),
-    quiet.length > 0 && h("details", null, h("summary", null, `${quiet.length} without a record`), h("p", { class: "break quiet" }, quiet.map(([name]) => name).join(", ")))];
+  const columns = [["Topic"], ["Records", "n"], ["Records/s", "n"], ["Lag", "n"], ["Latest record"], [""]];
+  return [table(columns, all.filter(topic => !isQuiet(topic)).map(line), "No records have been read yet."),
+    quiet.length > 0 && h("details", null, h("summary", null, `${plural(quiet.length, "topic")} without records`), h("p", { class: "break quiet" }, quiet.map(([name]) => name).join(", ")))];
 }
 
-const nodesTable = nodes => table([["node"], ["state"], ["member"], ["shards", "n"], ["records a second", "n"], ["processor", "n"], ["memory", "n"], ["heard of"]], nodes.map(node => [
+const nodesTable = nodes => table([["Node"], ["State"], ["Membership"], ["Shards", "n"], ["Records/s", "n"], ["CPU", "n"], ["Memory", "n"], ["Last heartbeat"]], nodes.map(node => [
   [node.node, "break"], [node.state, ["vanished", "down"].includes(node.state) ? "bad" : ""],
   [[node.member ?? "–", node.oldest && "oldest", node.reachable === false && "unreachable"].filter(Boolean).join(", "), node.reachable === false ? "bad" : ""],
-  count(node.shards), number(node.records_per_second), `${Math.round(node.cpu * 100)} %`, `${count(node.memory_bytes / 1e6)} MB`, [`${span(node.age_seconds)} ago`, "word"]]), "none has registered");
+  count(node.shards), number(node.records_per_second), `${Math.round(node.cpu * 100)} %`, `${count(node.memory_bytes / 1e6)} MB`, [`${span(node.age_seconds)} ago`, "word"]]), "No nodes are registered.");
 
 const shard = one => h("div", {
   class: `shard ${one.phase}`,
-  title: `shard ${one.shard} on ${one.node ?? "no node"}: ${one.phase}, epoch ${one.epoch ?? "–"}, ${one.running_calls ?? 0} calls running, ${one.outbox ?? 0} outputs to send${one.full ? ", full: reading pauses" : ""}`,
-}, h("b", null, one.shard), h("small", null, one.stations == null ? one.phase : `${count(one.stations)} st.`));
+  title: `Shard ${one.shard} on ${one.node ?? "no node"}: ${one.phase}, epoch ${one.epoch ?? "–"}, ${plural(one.running_calls ?? 0, "running call")}, ${plural(one.outbox ?? 0, "record")} in the outbox${one.full ? ", paused by backpressure" : ""}`,
+}, h("b", null, one.shard), h("small", null, one.stations == null ? one.phase : plural(one.stations, "station")));

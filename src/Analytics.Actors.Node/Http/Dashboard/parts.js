@@ -49,8 +49,15 @@ const fine = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
 export const sum = (items, of) => items.reduce((total, item) => total + (of(item) || 0), 0);
 export const count = value => value == null ? "–" : whole.format(value);
 export const number = value => value == null ? "–" : Math.abs(value) >= 1000 ? whole.format(value) : Math.abs(value) < 1e-9 ? "0" : fine.format(value);
-export const span = seconds => seconds == null ? "–" : seconds < 0.9995 ? `${whole.format(seconds * 1000)} ms` : seconds < 120 ? `${fine.format(seconds)} s`
+// Timestamps have a resolution of 1 ms, so a difference of zero means less than that.
+export const span = seconds => seconds == null ? "–" : seconds <= 0 ? "<1 ms" : seconds < 1e-6 ? "<1 µs" : seconds < 0.0009995 ? `${whole.format(seconds * 1e6)} µs`
+  : seconds < 0.9995 ? `${fine.format(seconds * 1000)} ms` : seconds < 120 ? `${fine.format(seconds)} s`
   : seconds < 7200 ? `${whole.format(seconds / 60)} min` : seconds < 172800 ? `${whole.format(seconds / 3600)} h` : `${whole.format(seconds / 86400)} days`;
+// Module calls are timed in microseconds. Nodes of earlier releases report only took_ms.
+export const callTime = seconds => seconds === 0 ? "<1 µs" : span(seconds);
+export const took = call => call?.took_us != null ? callTime(call.took_us / 1e6) : call?.took_ms != null ? span(call.took_ms / 1000) : "";
+export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+export const outcomeText = outcome => outcome === "nothing" ? "no result" : outcome;
 export const clock = ms => ms == null ? "–" : new Date(ms).toLocaleTimeString("en-GB");
 export const moment = ms => ms == null ? "–" : new Date(ms).toLocaleString("sv");
 export const since = (ms, now) => ms == null ? "never" : `${span(Math.max(0, now - ms) / 1000)} ago`;
@@ -66,16 +73,16 @@ export function way(command) {
   return pattern ? link(page(pattern.exec(command)[1]), command) : command;
 }
 
-// A sentence of the node that ends with the command which tells more.
+// Links the command that a message suggests. The command is quoted, or it ends the message.
 export function sentence(text) {
-  const [, said, command] = /^(.*?)(analytics [a-z][^;]*)$/s.exec(text) || [null, text, ""];
-  return [said, command && way(command)];
+  const [, said, command, rest] = /^(.*")(analytics [a-z][^"]*)(".*)$/s.exec(text) || /^(.*?)(analytics [a-z][^;]*?)(\.?)$/s.exec(text) || [null, text, "", ""];
+  return [said, command && way(command), rest];
 }
 
 export const card = (title, note, ...children) => h("section", { class: "card" }, title && h("h2", null, title, note && h("small", null, " ", note)), children);
 
 // Columns are [heading, class]; cells are text, elements, or [content, class]. On a phone each row stands by itself, its cells named.
-export function table(columns, rows, empty = "none") {
+export function table(columns, rows, empty = "None.") {
   const cell = (content, name, column) => h("td", { "data-name": columns[column][0], class: [columns[column][1], name].filter(Boolean).join(" ") || null }, content ?? "");
   return h("div", { class: "scroll" }, h("table", null,
     h("thead", null, h("tr", null, columns.map(([name, kind]) => h("th", { scope: "col", class: kind }, name)))),
@@ -92,8 +99,8 @@ export class TokenWanted extends Error {}
 
 async function ask(path, options) {
   const answer = await fetch(path, { cache: "no-store", ...options, headers: { ...options?.headers, ...access.token ? { Authorization: `Bearer ${access.token}` } : {} } });
-  if (answer.status === 401) throw new TokenWanted("this node wants a token");
-  const said = await answer.json().catch(() => ({ error: `the node answered with ${answer.status}` }));
+  if (answer.status === 401) throw new TokenWanted("This node requires an API token.");
+  const said = await answer.json().catch(() => ({ error: `The node responded with HTTP ${answer.status}.` }));
   // Health says what is wrong with 503, and says it as JSON.
   if (!answer.ok && said.error) throw Object.assign(new Error(said.error), { status: answer.status });
   return said;
@@ -110,7 +117,7 @@ export function steer(title, explanation, path, body, done) {
   const outcome = h("p", { class: "quiet", role: "status" });
   const name = h("input", { name: "by", autocomplete: "name", value: localStorage.getItem("by") || "", maxlength: 100, required: true });
   const give = h("button", { class: "strong" }, title);
-  const form = h("form", { method: "dialog" }, h("h2", null, title), h("p", null, explanation), h("label", null, "Your name, for the log ", name), outcome,
+  const form = h("form", { method: "dialog" }, h("h2", null, title), h("p", null, explanation), h("label", null, "Your name (for the audit log) ", name), outcome,
     h("div", { class: "buttons" }, give, h("button", { value: "close", formnovalidate: true }, "Close")));
   form.onsubmit = async event => {
     if (event.submitter?.value === "close") return;

@@ -1,5 +1,5 @@
-import { card, count, get, h, link, moduleLink, moment, number, since, span, steerButton, table, way } from "./parts.js";
-import { timeChart } from "./chart.js";
+import { card, count, get, h, link, moduleLink, moment, number, outcomeText, plural, since, span, steerButton, table, took, way } from "./parts.js";
+import { labelOr, timeChart } from "./chart.js";
 import { bandsOf, chartsOf, coursesOf, forecastOf, tariffOf, timeOf } from "./courses.js";
 
 const path = id => `api/v1/station?id=${encodeURIComponent(id)}`;
@@ -21,18 +21,19 @@ export async function station([id]) {
     title: id,
     content: [
       h("div", { class: "head" },
+        why.ok && h("span", { class: "pill good" }, "OK"),
         h("h1", { class: "break" }, id),
         shown.paused && h("span", { class: "pill warn" }, "paused"),
-        shown.stale && h("span", { class: "pill warn" }, `as of ${span(shown.age_seconds)} ago: ${shown.node ?? "its node"} does not answer`),
-        h("span", { class: "quiet" }, `last record ${since(shown.newest, now)} · shard ${shown.shard} on ${shown.node ?? "no node"} · ${count(shown.calls_owed)} calls owed`),
+        shown.stale && h("span", { class: "pill warn" }, `Stored state${shown.age_seconds == null ? "" : ` from ${span(shown.age_seconds)} ago`}: ${shown.node ? `${shown.node} is unreachable` : "the shard has no owner"}`),
+        h("span", { class: "quiet" }, `Latest record: ${since(shown.newest, now)} · Shard ${shown.shard} on ${shown.node ?? "no node"} · ${plural(shown.calls_owed, "pending call")}`),
         orders(shown)),
       reasons(why),
       h("div", { class: "charts" }, charts),
-      card("Results", "the last of each module", results(shown, outputs, now)),
-      card("The last record's way", null, wave(shown)),
+      card("Results", "the latest outcome of each module", results(shown, outputs, now)),
+      card("Module calls for the latest record", null, wave(shown)),
       plans.length > 0 && card("Forecasts and plans", null, h("div", { class: "charts" }, plans)),
       dead(letters),
-      card("Windows", `what modules would be given now; times are of the station's clock, which shows ${shown.local_time}`, Object.entries(shown.windows).filter(([topic]) => !isOutput(shown, topic)).map(([topic, window]) =>
+      card("Windows", `the current module input, in the station's local time (now ${shown.local_time})`, Object.entries(shown.windows).filter(([topic]) => !isOutput(shown, topic)).map(([topic, window]) =>
         h("details", { "data-key": topic }, h("summary", null, topic, " ", h("small", null, window.failed ? h("span", { class: "bad" }, window.failed)
           : window.empty ? "empty" : `${span(window.age_seconds)} old, ${count(window.bytes)} bytes`)), members(window.input)))),
     ],
@@ -45,9 +46,9 @@ function orders(shown) {
   const body = { id: shown.station };
   return h("span", { class: "buttons" },
     shown.paused
-      ? steerButton("Resume", "Resume", `Its records call modules again: ${shown.station}`, "api/v1/station/resume", body, () => "Resumed.")
-      : steerButton("Pause", "Pause", `Its windows go on, and what it owes is answered with nothing, so that no batch waits: ${shown.station}`, "api/v1/station/pause", body, () => "Paused."),
-    steerButton("Forget", "Forget", `Its windows are deleted; the next record makes it anew: ${shown.station}`, "api/v1/station/forget", body, () => "Forgotten."));
+      ? steerButton("Resume", "Resume", `New records of station ${shown.station} will trigger module calls again.`, "api/v1/station/resume", body, () => "Resumed.")
+      : steerButton("Pause", "Pause", `Module calls for station ${shown.station} will be skipped, so batches do not wait for it. Its windows will still be updated.`, "api/v1/station/pause", body, () => "Paused."),
+    steerButton("Forget", "Forget", `The windows, pending calls and timers of station ${shown.station} will be deleted. Its next record re-creates the station.`, "api/v1/station/forget", body, () => "The station's state was deleted."));
 }
 
 // Of modules that others depend on the window holds the result; of the others the station keeps the last one.
@@ -69,14 +70,14 @@ function draw(shown, outputs, tariff, now) {
       const last = Math.max(...series.map(one => one.points.at(-1)[0]));
       const continued = shown.modules.filter(module => !used.has(module.module) && module.available_topics.includes(topic) && goesOn(forecasts.get(module.module), series, unit, last));
       continued.forEach(module => used.add(module.module));
-      const all = [...series, ...continued.map(module => ({ ...forecasts.get(module.module), name: `${module.module}, expected` }))];
+      const all = [...series, ...continued.map(module => ({ ...forecasts.get(module.module), name: `Forecast (${module.module})` }))];
       const from = all[0].points[0][0];
       const isLoad = series.some(one => one.stacked);
       charts.push([isLoad ? 0 : 1, timeChart({ name: title(topic), wide: isLoad, unit, series: all, now, bands: isLoad ? bandsOf(tariff, from, Math.max(...all.map(one => one.points.at(-1)[0]))) : [] })]);
     }
   }
   const plans = [...outputs].filter(([name]) => !used.has(name)).flatMap(([name, result]) => chartsOf(coursesOf(result)).map(({ unit, series }) =>
-    timeChart({ name: series.length > 1 ? name : `${name}: ${series[0].name}`, unit, series, now })));
+    timeChart({ name: series.length > 1 ? name : `${name}: ${labelOr(series[0].name, "Series 1")}`, unit, series, now })));
   return { charts: charts.sort((one, other) => one[0] - other[0]).map(([, chart]) => chart), plans };
 }
 
@@ -92,20 +93,23 @@ function goesOn(forecast, series, unit, last) {
 const title = topic => topic.replace(/^SCHEDULE-/, "").replaceAll("-", " ").toLowerCase().replace(/^./, first => first.toUpperCase());
 
 function results(shown, outputs, now) {
-  return table([["module"], ["answered"], ["took", "n"], ["what"]], shown.modules.map(module => {
+  return table([["Module"], ["Completed"], ["Duration", "n"], ["Outcome"]], shown.modules.map(module => {
     const answer = shown.answers.find(one => one.module === module.module);
     const result = outputs.get(module.module);
     const missing = [...module.missing_topics, ...module.failed_topics];
     const isOlder = result && answer && answer.outcome !== "result";
     const what = answer && answer.outcome === "error" ? h("span", { class: "bad" }, answer.reason)
-      : isOlder ? h("details", { "data-key": module.module }, h("summary", { class: "dim" }, `${answer.reason || "nothing"}; before: ${gist(result)}`), members(result))
+      : isOlder ? h("details", { "data-key": module.module }, h("summary", { class: "dim" }, `${noResult(answer)} · Previous result: ${gist(result)}`), members(result))
       : result ? h("details", { "data-key": module.module }, h("summary", null, gist(result)), members(result))
-      : answer ? h("span", { class: "dim" }, answer.reason || "nothing")
-      : h("span", { class: "dim" }, module.ready ? "not called yet" : `waits for ${missing.join(", ") || "its topics"}`);
+      : answer ? h("span", { class: "dim" }, noResult(answer))
+      : h("span", { class: "dim" }, !module.ready ? `Waiting for ${missing.join(", ") || "its input topics"}`
+        : shown.calls.some(call => call.module === module.module) ? "Call in progress" : "Not called yet");
     const age = shown.windows[module.output]?.age_seconds;
-    return [moduleLink(module.module), [answer ? since(answer.time, now) : age == null ? "" : `${span(age)} ago`, "word"], answer?.took_ms == null ? "" : `${answer.took_ms} ms`, what];
-  }), "no module is enabled");
+    return [moduleLink(module.module), [answer ? since(answer.time, now) : age == null ? "" : `${span(age)} ago`, "word"], took(answer), what];
+  }), "No modules are enabled.");
 }
+
+const noResult = answer => answer.reason ? `No result: ${answer.reason}` : "No result";
 
 // The first plain values of a result, in a line.
 const gist = result => Object.entries(result).filter(([name, value]) => name !== "station_id" && (typeof value === "number" || (typeof value === "string" && value.length < 40)))
@@ -114,30 +118,34 @@ const gist = result => Object.entries(result).filter(([name, value]) => name !==
 // The calls that the newest record has caused, one behind the other, on one scale.
 function wave(shown) {
   const newest = shown.answers.find(answer => answer.began != null && answer.batch_id);
-  if (!newest) return h("p", { class: "dim" }, "no call since its shard began to run here");
+  if (!newest) return h("p", { class: "dim" }, "No recent module calls are recorded on this node.");
   const calls = shown.answers.filter(answer => answer.batch_id === newest.batch_id).reverse();
   const begin = Math.min(...calls.map(call => call.began ?? call.time));
-  const length = Math.max(1, ...calls.map(call => call.time - begin));
+  const tookMs = call => call.took_us == null ? call.took_ms ?? 0 : call.took_us / 1000;
+  const length = Math.max(0.001, ...calls.map(call => Math.max(call.time, (call.began ?? call.time) + tookMs(call)) - begin));
   return [h("p", { class: "quiet break" }, `${newest.batch_id} · ${moment(begin)} · ${span(length / 1000)}`),
     h("ol", { class: "wave" }, calls.map(call => {
       const bar = h("i", { class: call.outcome });
       const from = ((call.began ?? call.time) - begin) / length * 100;
       bar.style.marginLeft = `${Math.min(98, from)}%`;
-      bar.style.width = `${Math.max(2, (call.took_ms ?? 0) / length * 100)}%`;
-      return h("li", null, h("span", null, moduleLink(call.module), h("small", null, ` ${call.outcome}${call.took_ms == null ? "" : `, ${call.took_ms} ms`}${call.after.length > 0 ? `, after ${call.after.join(", ")}` : ""}`)),
+      bar.style.width = `${Math.max(2, tookMs(call) / length * 100)}%`;
+      return h("li", null, h("span", null, moduleLink(call.module), h("small", null, ` ${outcomeText(call.outcome)}${took(call) && `, ${took(call)}`}${call.after.length > 0 ? `, after ${call.after.join(", ")}` : ""}`)),
         h("span", { class: "way" }, bar), call.reason && h("small", { class: call.outcome === "error" ? "bad" : "quiet" }, call.reason));
     }))];
 }
 
-const dead = letters => letters.length > 0 && card("Dead letters", "records of it that could not be used", table([["letter"], ["written"], ["topic"], ["why"]],
+const dead = letters => letters.length > 0 && card("Dead letters", "records of this station that could not be processed", table([["Id"], ["Created"], ["Topic"], ["Reason"]],
   letters.map(letter => [link(`dead-letters/${letter.id}`, letter.id), [moment(letter.timestamp), "word"], [letter.topic, "break"], `${letter.reason}: ${letter.detail}`])));
 
-// What is expected of it and did not come, in the order in which one would ask.
+// Problems are always visible. Notes describe normal activity, so they are collapsed.
 function reasons(why) {
   const findings = why.findings || [];
   if (!why.summary && findings.length === 0) return null;
-  return card(null, null, h("p", { class: findings.length > 0 ? "strong" : "" }, why.summary), findings.length > 0 && h("ul", { class: "findings" }, findings.map(finding =>
-    h("li", null, finding.what, finding.detail && h("small", { class: "break" }, ` ${finding.detail}`), finding.next && h("code", null, way(finding.next))))));
+  const [problems, notes] = [findings.filter(finding => finding.severity !== "info"), findings.filter(finding => finding.severity === "info")];
+  const list = items => h("ul", { class: "findings" }, items.map(finding =>
+    h("li", { class: "break" }, finding.what, finding.detail && h("div", { class: "quiet" }, finding.detail), finding.next && h("code", null, way(finding.next)))));
+  return h("section", { class: `card diagnosis${why.ok ? "" : " alarm"}` }, h("p", { class: `strong break${why.ok ? " good" : ""}` }, why.summary), problems.length > 0 && list(problems),
+    notes.length > 0 && h("details", { "data-key": "notes" }, h("summary", { class: "quiet" }, plural(notes.length, "note")), list(notes)));
 }
 
 // Any value as people read it: plain ones in a list, objects of a kind as a table, long lists folded.

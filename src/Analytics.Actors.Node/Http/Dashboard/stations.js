@@ -1,7 +1,7 @@
 import { card, count, get, h, link, since, stationLink, table } from "./parts.js";
 
 const PAGE = 50;
-const columns = [["station"], ["last record"], ["topics", "n"], ["calls owed", "n"], ["shard", "n"], [""]];
+const columns = [["Station"], ["Latest record"], ["Topics", "n"], ["Pending calls", "n"], ["Shard", "n"], [""]];
 
 export async function stations([], query) {
   const [prefix, after] = [query.get("prefix") || "", query.get("after") || ""];
@@ -12,17 +12,17 @@ export async function stations([], query) {
   ]);
   const now = Date.now();
   const line = one => [stationLink(one.station), [since(one.newest, now), "word"], count(one.topics), count(one.calls_owed), count(one.shard),
-    [one.paused ? "paused" : one.stale ? "its node does not answer" : "", "warn"]];
+    [one.paused ? "paused" : one.stale ? "node unreachable" : "", "warn"]];
   const address = more => `stations?${new URLSearchParams({ ...prefix && { prefix }, ...more })}`;
-  const search = h("input", { type: "search", name: "prefix", value: prefix, "aria-label": "Ids that begin with", placeholder: "ids that begin with" });
+  const search = h("input", { type: "search", name: "prefix", value: prefix, "aria-label": "Station id prefix", placeholder: "Station id prefix" });
   return {
     title: "Stations",
     content: [
-      h("div", { class: "head" }, h("h1", null, "Stations"), h("span", { class: "quiet" }, `${count(list.station_count)} in all`)),
-      card("Need a look", "a module fails for them, or not all is right with their records", needLook(troubles, letters, prefix)),
+      h("div", { class: "head" }, h("h1", null, "Stations"), h("span", { class: "quiet" }, `${count(list.station_count)} in total`)),
+      card("Stations that need attention", "failed module calls, record warnings and open dead letters", needLook(troubles, letters, prefix)),
       card(null, null,
         h("form", { role: "search", onsubmit: event => { event.preventDefault(); location.hash = `#/stations?${new URLSearchParams({ prefix: new FormData(event.target).get("prefix") })}`; } }, search, " ", h("button", null, "Search")),
-        table(columns, list.stations.map(line), prefix ? `no station's id begins with ${prefix}` : "no station yet: none of the records that came has named one"),
+        table(columns, list.stations.map(line), prefix ? `No station id starts with "${prefix}".` : "No stations yet. A station appears when its first record is received."),
         h("p", { class: "buttons" }, after && link(address({}), "First page"), list.next && link(address({ after: list.next }), "Next page"))),
     ],
   };
@@ -37,8 +37,8 @@ function needLook(troubles, letters, prefix) {
     if (known) known.count++;
     else found.set(station, { station, what, count: 1 });
   };
-  troubles.filter(one => one.kind === "call-error").forEach(one => add(one.station, `${one.of} fails: ${one.text}`));
+  troubles.filter(one => one.kind === "call-error").forEach(one => add(one.station, `Module ${one.of} failed: ${one.text}`));
   troubles.filter(one => one.kind !== "call-error" && one.kind !== "dead-letter").forEach(one => add(one.station, `${one.of}: ${one.text}`));
   letters.forEach(one => add(one.station, `${one.topic}: ${one.reason}: ${one.detail}`));
-  return table([["station"], ["troubles", "n"], ["the first of them"]], [...found.values()].slice(0, 12).map(one => [stationLink(one.station), count(one.count), [one.what, "break"]]), "none");
+  return table([["Station"], ["Issues", "n"], ["First issue"]], [...found.values()].slice(0, 12).map(one => [stationLink(one.station), count(one.count), [one.what, "break"]]), "No stations need attention.");
 }

@@ -37,7 +37,7 @@ internal static class ReceivedInput
         }
         catch (Exception wrong) when (wrong is InvalidOperationException or FormatException)
         {
-            throw new ArgumentException($"{Quality} is not as an input has it: {wrong.Message}", nameof(members), wrong);
+            throw new ArgumentException($"The field \"{Quality}\" has an invalid format: {wrong.Message}", nameof(members), wrong);
         }
 
         IReadOnlyList<string> Names(string list) => [.. (quality?[list]?.AsArray() ?? []).Select(name => name!.GetValue<string>())];

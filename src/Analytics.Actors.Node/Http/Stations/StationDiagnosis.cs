@@ -10,6 +10,7 @@ using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Texts;
+using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Http.Stations;
 
@@ -28,7 +29,13 @@ internal sealed record StationFacts(
     /// <summary>The maximum number of dead letters that are read. If this many are found, there may be more.</summary>
     public const int MaxDeadLetters = 100;
 
-    /// <summary>When its first record came, where it is one of few new stations; null: it is not.</summary>
+    /// <summary>How long the oldest unread record of the station's shard is known to have been waiting.</summary>
+    public TimeSpan LagAge { get; init; }
+
+    /// <summary>The stopped source partitions that the station's shard reads, each with the reason.</summary>
+    public IReadOnlyList<KeyValuePair<TopicPartition, string>> Stopped { get; init; } = [];
+
+    /// <summary>The arrival time of the first record if the station is one of a few new stations; otherwise null.</summary>
     public DateTimeOffset? NewAt { get; init; }
 
     /// <summary>A new station whose id is almost the same as this one, or null if there is none.</summary>
@@ -40,13 +47,18 @@ internal sealed record StationFacts(
 
 /// <summary>
 /// Diagnoses why a station has no results. It checks whether records arrive, what happened to the latest ones, and what each module returned. Each
-/// cause is reported once, together with the modules that it blocks.
+/// cause is reported once, together with the modules that it blocks. Normal activity is reported as a note, and a station without problems is OK.
 /// </summary>
 internal sealed class StationDiagnosis
 {
     private const string Held = "held", Dead = "dead-letter", Skipped = "passed-over", Absent = "nothing";
     private const string Answers = "answers", Fails = "fails", NoCode = "no-code", Misses = "misses", Waits = "waits",
-        NotCalled = "not-called", Unknown = "unknown";
+        NotCalled = "not-called", Unknown = "unknown", Pending = "owed", NoResult = "nothing", Paused = "paused";
+
+    // The dashboard's overview highlights lag above the same number.
+    private const long BacklogRecords = 1_000;
+
+    private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(30);
 
     // Older warnings about accepted records say nothing about the current window contents.
     private static readonly TimeSpan WarningMaxAge = TimeSpan.FromHours(1);
@@ -69,7 +81,8 @@ internal sealed class StationDiagnosis
     }
 
     /// <summary>One finding of the diagnosis, with a suggested next command.</summary>
-    private sealed record Finding(string What, string Detail, string Next);
+    /// <param name="IsProblem">False for a note about normal activity.</param>
+    private sealed record Finding(string What, string Detail, string Next, bool IsProblem = true);
 
     /// <summary>The status of the station's last record in a topic.</summary>
     /// <param name="CameMs">The record's arrival time, or null if it is unknown.</param>
@@ -85,7 +98,7 @@ internal sealed class StationDiagnosis
     /// <summary>Returns whether a diagnosis says only that the station is unknown.</summary>
     public static bool IsUnknownStation(JsonObject told) => told["topics"] is JsonArray { Count: 0 };
 
-    /// <summary>Nobody has heard of it, and everybody has answered.</summary>
+    /// <summary>True if the shard's owner responded and has no trace of the station.</summary>
     private bool IsUnknown => !Exists && facts.DeadLetters.Count == 0 && facts.Issues.Count == 0 && facts.Silent.Length == 0;
 
     public static JsonObject Diagnose(PipelineConfiguration pipeline, StationFacts facts, string node, DateTimeOffset now) =>
@@ -94,18 +107,25 @@ internal sealed class StationDiagnosis
     /// <summary>Describes a station that has only dead letters.</summary>
     public static string DescribeRejected(IReadOnlyList<StoredDeadLetter> letters)
     {
-        var count = letters.Count == 1 ? "1 dead letter names"
-            : $"{letters.Count}{(letters.Count >= StationFacts.MaxDeadLetters ? " or more" : "")} dead letters name";
-        return $"{count} it, the newest {letters[0].Id}, of {letters[0].Letter.Source.Topic}: {letters[0].Letter.Reason}";
+        var count = letters.Count == 1 ? "1 open dead letter"
+            : $"{letters.Count}{(letters.Count >= StationFacts.MaxDeadLetters ? " or more" : "")} open dead letters";
+        return $"It has only {count}. The latest is {letters[0].Id}, from topic {letters[0].Letter.Source.Topic}: {letters[0].Letter.Reason}";
     }
 
+    public static string NotFound(string id) => $"Station \"{id}\" was not found.";
+
     /// <summary>Returns a message suffix that suggests a similar station id, or an empty string.</summary>
-    public static string SimilarHint(string? known) => known is null ? "" : $"; near it is {known}";
+    public static string SimilarHint(string? known) => known is null ? "" : $" Did you mean \"{known}\"?";
 
     private JsonObject Diagnose(string node)
     {
-        List<Finding> findings = IsUnknown ? [OfUnknown()]
-            : [.. OfStation(), .. OfNew(), .. OfRecords(isLost: true), .. OfModules(true), .. OfRecords(isLost: false), .. OfAbsent(), .. OfModules(false)];
+        List<Finding> found = IsUnknown ? [OfUnknown()] :
+        [
+            .. OfStation(), .. OfNew(), .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false),
+            .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false),
+        ];
+        var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
+        var isOk = !findings.Exists(finding => finding.IsProblem);
         return new JsonObject
         {
             ["station"] = station.Id,
@@ -113,9 +133,15 @@ internal sealed class StationDiagnosis
             ["near"] = facts.Near,
             ["node"] = node,
             ["shard"] = station.Shard.Value,
-            ["summary"] = Summary(findings),
-            ["findings"] = new JsonArray([.. findings.Select(finding =>
-                (JsonNode)new JsonObject { ["what"] = finding.What, ["detail"] = finding.Detail, ["next"] = finding.Next })]),
+            ["ok"] = isOk,
+            ["summary"] = Summary(findings, isOk),
+            ["findings"] = new JsonArray([.. findings.Select(finding => (JsonNode)new JsonObject
+            {
+                ["what"] = finding.What,
+                ["detail"] = finding.Detail,
+                ["next"] = finding.Next,
+                ["severity"] = finding.IsProblem ? "problem" : "info",
+            })]),
             ["topics"] = new JsonArray([.. statuses.Values.Where(_ => !IsUnknown).Select(fate => (JsonNode)new JsonObject
             {
                 ["topic"] = fate.Topic,
@@ -137,95 +163,126 @@ internal sealed class StationDiagnosis
         };
     }
 
-    private string Summary(List<Finding> findings)
+    private string Summary(List<Finding> findings, bool isOk)
     {
-        if (IsUnknown) return $"nobody has heard of station {station.Id}{SimilarHint(facts.Near)}";
+        if (IsUnknown) return NotFound(station.Id) + SimilarHint(facts.Near);
         var bad = statuses.Values.Where(fate => fate.State is Dead or Skipped).OrderByDescending(fate => fate.CameMs).ToList();
         if (bad.Count > 0 && !station.Windows.Any(window => !window.IsEmpty))
         {
             var alike = bad.Where(fate => fate.State == bad[0].State).Select(fate => fate.Topic).ToList();
-            return $"records of {ProblemGroups.Listed(alike)} come, but all are {(bad[0].State == Dead ? "dead letters" : "passed over")}: {bad[0].Why}";
+            return $"All records from {ProblemGroups.Listed(alike)} {(bad[0].State == Dead ? "became dead letters" : "were skipped")}: {bad[0].Why}";
         }
 
-        if (facts.Silent.Length > 0) return findings[0].What;
-        var (answering, called) = (modules.Count(module => module.State == Answers), modules.Count(module => module.State != NotCalled));
-        var how = called == 0 ? "no module has been called lately" : answering == modules.Count ? "all modules answer"
-            : answering == 0 ? "no module answers" : $"{answering} of {modules.Count} modules answer";
-        return findings.Count == 0 ? $"nothing is wrong: records come, and {how}" : $"{how}: {findings[0].What}";
+        if (facts.Silent.Length > 0 || station.IsPaused) return findings[0].What;
+        var answering = modules.Count(module => module.State == Answers);
+        var results = modules.Count == 0 ? "No modules are enabled."
+            : answering == modules.Count ? "All modules have results."
+            : answering > 0 ? $"{answering} of {modules.Count} modules {(answering == 1 ? "has" : "have")} results."
+            : isOk && modules.Exists(module => module.State == Pending) ? "Module calls are in progress."
+            : modules.TrueForAll(module => module.State == NotCalled) ? "No module was called recently."
+            : "No module has a result.";
+        return isOk ? $"OK. {results}" : $"{results} {findings[0].What}";
     }
 
-    private Finding OfUnknown() =>
-        new("no record and no dead letter names it", "", facts.Near is { } near ? $"analytics station {CommandText.Quote(near)} why" : "analytics stations");
+    private Finding OfUnknown() => new(
+        "No record or dead letter contains this station id.", "",
+        facts.Near is { } near ? $"analytics station {CommandText.Quote(near)} why" : "analytics stations");
 
     private IEnumerable<Finding> OfStation()
     {
         if (facts.Silent.Length > 0)
-            yield return new Finding($"node {facts.Silent}, which runs its shard, does not answer", "what follows is as the database has it",
-                "analytics cluster status");
+            yield return new Finding($"Node {facts.Silent}, which owns the station's shard, is unreachable.",
+                "This diagnosis uses the last checkpoint in the database.", "analytics cluster status");
         if (station.IsPaused)
-            yield return new Finding("the station is paused", "its records are kept, and no module is called", $"analytics station {id} resume");
+            yield return new Finding("The station is paused.", "Its windows are updated, but module calls are skipped.", $"analytics station {id} resume");
     }
 
-    // An id that somebody misspelt.
+    // A new id may be a misspelling of a known one.
     private IEnumerable<Finding> OfNew()
     {
         if (facts.NewLookalike is { } twin)
-            yield return new Finding($"station {twin} is new, and written almost like it: its records may be meant for this one", "",
+            yield return new Finding($"The new station \"{twin}\" has an almost identical id. Its records may be intended for this station.", "",
                 $"analytics station {CommandText.Quote(twin)} why");
         if (facts.OldLookalike is { } meant)
-            yield return new Finding($"the station is new, and {meant} is written almost like it: one may be a mistake", "",
+            yield return new Finding($"The station is new, and its id is almost identical to \"{meant}\". One of the ids may be misspelled.", "",
                 $"analytics station {CommandText.Quote(meant)} why");
         else if (facts.NewAt is { } at)
-            yield return new Finding(
-                $"the station is new: its first record came at {RecordTimestamp.Format(at.ToUnixTimeMilliseconds())}{SimilarHint(facts.Near)}",
-                "", facts.Near is { } near ? $"analytics station {CommandText.Quote(near)}" : "analytics stations");
+            yield return new Finding($"The station is new. Its first record arrived at {RecordTimestamp.Format(at.ToUnixTimeMilliseconds())}.",
+                facts.Near is null ? "" : $"Station \"{facts.Near}\" has a similar id.",
+                facts.Near is { } near ? $"analytics station {CommandText.Quote(near)}" : "analytics stations", IsProblem: false);
     }
 
-    // Records that were taken all the same come behind modules that fail.
+    // Warnings about accepted records rank below failing modules.
     private IEnumerable<Finding> OfRecords(bool isLost)
     {
         foreach (var fate in statuses.Values.Where(fate => fate.Why.Length > 0 && fate.State != Held == isLost))
         {
             var what = fate.State switch
             {
-                Dead => $"the last record of {fate.Topic} is a dead letter: {fate.Why}",
-                Skipped => $"records of {fate.Topic} are passed over: {fate.Why}",
-                _ => $"not all is right with {fate.Topic}: {fate.Why}",
+                Dead => $"The latest record from {fate.Topic} became a dead letter: {fate.Why}",
+                Skipped => $"Records from {fate.Topic} are skipped: {fate.Why}",
+                _ => $"Topic {fate.Topic} has a warning: {fate.Why}",
             };
             yield return new Finding(what, Needing([fate.Topic]), fate.Next);
         }
     }
 
+    private IEnumerable<Finding> OfLag()
+    {
+        foreach (var (partition, reason) in facts.Stopped.Take(ProblemGroups.MaxListed))
+            yield return new Finding($"Partition {partition.Partition} of {partition.Topic} is not being read: {reason}", "", "analytics sources");
+        if (facts.Lag is not (> 0 and var lag)) yield break;
+        var records = lag == 1 ? "1 record" : $"{lag} records";
+        var what = facts.LagAge >= StuckAfter ? $"The station's shard has a lag of {records}. The oldest has been waiting for at least {Rounded(facts.LagAge)}."
+            : lag > BacklogRecords ? $"The station's shard has a backlog of {records}."
+            : $"The station's shard has {records} in transit.";
+        yield return new Finding(
+            what, "Newer records of this station may be among the unread records.", "analytics sources", facts.LagAge >= StuckAfter || lag > BacklogRecords);
+    }
+
+    // An earlier result does not excuse a stuck call. A call may run for its whole timeout, so it is not stuck before that.
+    private IEnumerable<Finding> OfStuckCalls() =>
+        from call in station.Calls.Where(call => call.CapturedMs is not null).OrderBy(call => call.CapturedMs).DistinctBy(call => call.Module)
+        let age = now - DateTimeOffset.FromUnixTimeMilliseconds(call.CapturedMs!.Value)
+        where age >= StuckAfter && age.TotalMilliseconds >= (pipeline.Modules.GetValueOrDefault(call.Module)?.CallTimeoutMs ?? 0)
+        select new Finding(
+            $"A call of module {call.Module} has been pending for {Rounded(age)}.", $"State: {call.State}. Attempts: {call.Attempts}.", "analytics modules list");
+
+    // Few stations send every topic, for example because they have no solar panels. Missing data is a problem only if no module can work without it.
     private IEnumerable<Finding> OfAbsent()
     {
-        if (facts.Lag > 0)
-            yield return new Finding($"{facts.Lag} records wait in the logs of its shard", "newer ones of this station may be among them", "analytics sources");
         var missed = modules.Where(module => module.State != Answers).SelectMany(module => module.Missing).ToHashSet(StringComparer.Ordinal);
         var absent = statuses.Values.Where(fate => fate.State == Absent && missed.Contains(fate.Topic)).Select(fate => fate.Topic).ToList();
         if (absent.Count > 0)
-            yield return new Finding($"nothing is held of {string.Join(", ", absent)}", $"no record has come, or its time is over; {Needing(absent)}",
-                statuses[absent[0]].Next);
+            yield return new Finding(
+                $"The station has no data from {string.Join(", ", absent)}.", $"No record has arrived, or the data has expired. {Needing(absent)}",
+                statuses[absent[0]].Next, IsProblem: !Exists || !modules.Exists(module => module.State is Answers or Pending or NoResult));
+        else if (!Exists)
+            yield return new Finding("The station has no data.", "No record was accepted, or the data has expired.", "analytics dead-letters list");
     }
 
-    // What misses a topic, or waits for another module, has been told with that.
-    private IEnumerable<Finding> OfModules(bool isGrave) =>
+    // A module that lacks a topic or waits for another module is reported with that cause.
+    private IEnumerable<Finding> OfModules(bool isProblem) =>
         from module in modules
-        where module.State is not (Answers or Misses or Waits or Unknown or "paused") && (module.State is Fails or NoCode) == isGrave
+        where module.State is not (Answers or Misses or Waits or Unknown or Paused) && (module.State is Fails or NoCode) == isProblem
         let how = module.State switch
         {
-            NoCode => "does not run",
-            "owed" => "owes an answer",
-            "nothing" => "has nothing to say",
-            NotCalled => "has not been called lately",
-            _ => module.State,
+            NoCode => "is not running",
+            Pending => "has a call in progress",
+            NoResult => "returned no result",
+            NotCalled => "was not called recently",
+            _ => "failed",
         }
-        select new Finding($"module {module.Module} {how}: {module.Why}", "", module.Next);
+        select new Finding($"Module {module.Module} {how}: {module.Why}", "", module.Next, isProblem);
 
     private string Needing(List<string> topics)
     {
         var needing = modules.Where(module => module.State != Answers && module.Missing.Any(topics.Contains)).Select(module => module.Module).ToList();
-        return needing.Count == 0 ? "" : $"{string.Join(", ", needing)} {(needing.Count == 1 ? "needs" : "need")} {(topics.Count == 1 ? "it" : "them")}";
+        return needing.Count == 0 ? "" : $"Required by {string.Join(", ", needing)}.";
     }
+
+    private static string Rounded(TimeSpan age) =>
+        age.TotalMinutes < 2 ? $"{(long)age.TotalSeconds} s" : age.TotalHours < 2 ? $"{(long)age.TotalMinutes} min" : $"{(long)age.TotalHours} h";
 
     private TopicStatus StatusOf(TopicConfiguration topic)
     {
@@ -236,24 +293,24 @@ internal sealed class StationDiagnosis
         if (letter is not null && letter.Letter.TimeMs >= (window?.ArrivedMs ?? window?.NewestMs ?? 0))
         {
             var (reason, show) = ($"{letter.Letter.Reason}", $"analytics dead-letters show {letter.Id}");
-            // Of the same moment as what was taken: the rest of that record.
+            // If the window was updated at the same time, the rest of the record was accepted.
             return window is { IsSkipped: false } && window.ArrivedMs == letter.Letter.TimeMs
-                ? Of(Held, window.ArrivedMs, $"a part of the last record is a dead letter: {reason}", show)
+                ? Of(Held, window.ArrivedMs, $"part of the latest record became a dead letter: {reason}", show)
                 : Of(Dead, letter.Letter.TimeMs, reason, show);
         }
 
         if (window?.IsSkipped != false && noted.Find(note => WindowWarnings.IsSkipped(note.Kind)) is { } passed)
         {
-            var of = passed.RecordMs > 0 ? $"the last is of {RecordTimestamp.Format(passed.RecordMs)}; " : "";
+            var of = passed.RecordMs > 0 ? $"the latest record has the timestamp {RecordTimestamp.Format(passed.RecordMs)}; " : "";
             var why = passed.Kind == WindowWarnings.TooOldKind && topic.TtlMs is { } ttl
-                ? $"the window begins at {RecordTimestamp.Format(now.ToUnixTimeMilliseconds() - ttl)}, {DurationText.Of(ttl)} ago (\"ttl\")" : passed.Text;
+                ? $"the window starts at {RecordTimestamp.Format(now.ToUnixTimeMilliseconds() - ttl)}, {DurationText.Of(ttl)} ago (\"ttl\")" : passed.Text;
             return Of(Skipped, window?.ArrivedMs ?? passed.At.ToUnixTimeMilliseconds(), of + why);
         }
 
         if (window is not { IsEmpty: false }) return Of(Absent, window?.ArrivedMs, "");
         var remark = window.Failure
             ?? noted.Where(note => note.Kind != WindowWarnings.MissingSeriesKind && now - note.At < WarningMaxAge).Select(note => note.Text).FirstOrDefault()
-            ?? (window.Lacking is { } lacking ? $"its newest row has no {lacking}" : "");
+            ?? (window.Lacking is { } lacking ? $"the latest row has no {lacking}" : "");
         return Of(Held, window.ArrivedMs, remark);
 
         TopicStatus Of(string state, long? cameMs, string why, string? next = null) =>
@@ -267,23 +324,23 @@ internal sealed class StationDiagnosis
         var missing = StationViews.Missing(module, topic => windows.GetValueOrDefault(topic) is { IsEmpty: false });
         var tryIt = $"analytics modules try {name} --station {id}";
         if (facts.Idle.TryGetValue(name, out var idle)) return Is(NoCode, idle, "analytics modules list");
-        if (station.IsPaused) return Is("paused", "the station is paused", $"analytics station {id} resume");
+        if (station.IsPaused) return Is(Paused, "the station is paused", $"analytics station {id} resume");
         if (facts.Issues.FirstOrDefault(call => call.Origin == name && call.Kind == StationIssue.Call) is { } failing)
             return Is(Fails, failing.Text, tryIt, failing.At.ToUnixTimeMilliseconds());
         if (last is not { Outcome: Outcome.Result } && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } owed)
-            return Is("owed", $"its call is {owed.State}, attempt {owed.Attempts}", $"analytics station {id} --watch", owed.CapturedMs);
+            return Is(Pending, $"{owed.State}, attempt {Math.Max(1, owed.Attempts)}", $"analytics station {id} --watch", owed.CapturedMs);
         if (last is { Outcome: Outcome.Result }) return Is(Answers, "", $"analytics results {name} --station {id}");
         if (missing.Exists(topic => pipeline.Topics[topic].OutputOf is null))
             return Is(Misses, string.Join(", ", missing), statuses.GetValueOrDefault(missing[0])?.Next ?? $"analytics station {id}");
         if (missing.Count > 0)
             return Is(Waits, string.Join(", ", missing.Select(topic => pipeline.Topics[topic].OutputOf)), $"analytics station {id}");
-        // What it gave stays, also where nobody remembers the call, and where a later record gave it nothing to add.
+        // A result remains valid after its call has left the history, and after a later call has returned no result.
         if (HasResult(module))
             return Is(Answers, "", $"analytics results {name} --station {id}", windows.GetValueOrDefault(module.OutputTopic)?.NewestMs);
-        if (last is { } answer) return Is("nothing", answer.Reason, tryIt);
-        if (facts.Silent.Length > 0) return Is(Unknown, $"node {facts.Silent} knows", "analytics cluster status");
+        if (last is { } answer) return Is(NoResult, answer.Reason, tryIt);
+        if (facts.Silent.Length > 0) return Is(Unknown, $"node {facts.Silent} is unreachable", "analytics cluster status");
         var callers = module.Topics.Where(topic => pipeline.Triggers(topic, module)).DefaultIfEmpty("its interval");
-        return Is(NotCalled, $"it is called by {string.Join(", ", callers)}", $"analytics station {id}");
+        return Is(NotCalled, $"it is triggered by {string.Join(", ", callers)}", $"analytics station {id}");
 
         ModuleState Is(string state, string why, string next, long? atMs = null) => new(name, state, atMs ?? last?.AtMs, why, next, missing);
     }

@@ -53,11 +53,13 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         return (others.Count > 0 ? others[0].Body.AsObject() : shown, silent);
     }
 
-    /// <summary>Returns the end of the error message for an unknown station id, with what is known about that id.</summary>
+    /// <summary>Returns the sentences that follow "not found" for an unknown station id, with what is known about that id.</summary>
     public async Task<string> HintAsync(string id, CancellationToken cancellation) =>
         await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation)).ConfigureAwait(false) is { Count: > 0 } letters
-            ? $" yet: {StationDiagnosis.DescribeRejected(letters)}"
-            : StationDiagnosis.SimilarHint((string?)(await ExplainAsync(id, isForNode: false, cancellation).ConfigureAwait(false)).Shown["near"]);
+            ? $" {StationDiagnosis.DescribeRejected(letters)}"
+            : (string?)(await ExplainAsync(id, isForNode: false, cancellation).ConfigureAwait(false)).Shown["near"] is { } near
+                ? StationDiagnosis.SimilarHint(near)
+                : " Check the id with \"analytics stations\".";
 
     /// <summary>What a call of the module would get now.</summary>
     /// <exception cref="RequestRefusedException">There is no such station.</exception>
@@ -68,7 +70,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         var (shown, _) = await FindAsync(id, module.Name, isForNode: false, cancellation).ConfigureAwait(false);
         return shown?["input"] is JsonObject members
             ? ReceivedInput.Of(members)
-            : throw new RequestRefusedException(StatusCodes.Status404NotFound, $"no station '{id}'");
+            : throw new RequestRefusedException(StatusCodes.Status404NotFound, StationDiagnosis.NotFound(id));
     }
 
     private async Task<(JsonObject Shown, string Silent)> ExplainAsync(string id, string path, CancellationToken cancellation)
@@ -102,6 +104,8 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         var twins = await StationApi.LookalikesAsync(node);
         var facts = new StationFacts(captured, lags.TryGetValue(shard, out var lag) ? lag : null, letters, node.Observer.Issues.Of(id), idle, near, silent)
         {
+            LagAge = node.Progress.Waiting.AgeOf(shard),
+            Stopped = [.. node.Observer.Metrics.StoppedPartitions.Where(stopped => (node.ShardSettings?.ReaderOf(stopped.Key) ?? shard) == shard)],
             NewAt = appeared?.At,
             NewLookalike = twins.FirstOrDefault(station => station.Lookalike == id)?.Id,
             OldLookalike = twins.FirstOrDefault(station => station.Id == id)?.Lookalike,

@@ -75,7 +75,7 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
     private static void CheckNamed(string id)
     {
         if (id.Length == 0)
-            throw new RequestRefusedException(StatusCodes.Status400BadRequest, "id: name a station, as /api/v1/stations/ID or /api/v1/station?id=ID");
+            throw new RequestRefusedException(StatusCodes.Status400BadRequest, "A station id is required. Use /api/v1/stations/ID or /api/v1/station?id=ID.");
     }
 
     private async Task<IResult> ShowAsync(HttpRequest request, string id)
@@ -86,8 +86,9 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
         var (shown, silent) = await finder.FindAsync(id, request.Query["module"].ToString(), isForNode, request.HttpContext.RequestAborted);
         if (silent.Length > 0) ClusterRoutes.SetUnreachable(request.HttpContext, [silent]);
         if (shown is not null) return JsonResponses.Json(shown);
-        var why = isForNode ? " on this node" : await finder.HintAsync(id, request.HttpContext.RequestAborted);
-        return JsonResponses.Error(StatusCodes.Status404NotFound, $"no station '{id}'{why}");
+        return JsonResponses.Error(StatusCodes.Status404NotFound, isForNode
+            ? $"Station \"{id}\" was not found on this node."
+            : StationDiagnosis.NotFound(id) + await finder.HintAsync(id, request.HttpContext.RequestAborted));
     }
 
     /// <summary>Stations of shards whose node does not answer, so many of each shard.</summary>

@@ -228,6 +228,7 @@ internal static class StationViews
                 ["attempt"] = answer.Attempt,
                 ["began"] = answer.Call is { BeganMs: > 0 and var began } ? began : null,
                 ["took_ms"] = answer.Call?.TookMs,
+                ["took_us"] = answer.Call?.TookUs,
                 ["without"] = new JsonArray([.. (answer.Call?.Without ?? []).Select(topic => (JsonNode)topic)]),
                 ["after"] = new JsonArray([.. Before(node.Pipeline, answer).Select(module => (JsonNode)module)]),
             })]),

@@ -19,12 +19,12 @@ internal sealed class StationCommands(CliContext desk)
 
     public Command Stations()
     {
-        var prefix = new Option<string?>("--prefix") { Description = "whose id begins with this", HelpName = "TEXT" };
-        var shard = new Option<int?>("--shard") { Description = "of this shard" };
-        var stale = new Option<bool>("--stale") { Description = "those that have waited longest since their last record, first" };
-        var after = new Option<string?>("--after") { Description = "an id: those that come after it", HelpName = "ID" };
-        var limit = new Option<int>("--limit") { Description = "at most so many, 1 to 10000", DefaultValueFactory = _ => 50 };
-        var command = new Command("stations", "stations by id, of the whole cluster, in memory or not; or those that have waited longest")
+        var prefix = new Option<string?>("--prefix") { Description = "List only stations whose id starts with this text.", HelpName = "TEXT" };
+        var shard = new Option<int?>("--shard") { Description = "List only the stations of this shard." };
+        var stale = new Option<bool>("--stale") { Description = "Sort by the time of the latest record, oldest first." };
+        var after = new Option<string?>("--after") { Description = "Start the list after this station id.", HelpName = "ID" };
+        var limit = new Option<int>("--limit") { Description = "Maximum number of stations, from 1 to 10000.", DefaultValueFactory = _ => 50 };
+        var command = new Command("stations", "List the stations of the cluster, including those that are not in memory.")
         {
             prefix, shard, stale, after, limit,
         };
@@ -34,7 +34,7 @@ internal sealed class StationCommands(CliContext desk)
             var most = parse.GetValue(limit);
             OptionRange.Require("--limit", most, 10_000);
             if (parse.GetValue(stale) && parse.GetValue(after) is not null)
-                throw new BadArgumentsException("--after: goes with the list by id, not with --stale");
+                throw new BadArgumentsException("--after cannot be combined with --stale. Remove one of the two options.");
             List<string> query = [$"limit={most}"];
             if (parse.GetValue(prefix) is { } begins) query.Add("prefix=" + Uri.EscapeDataString(begins));
             if (parse.GetValue(shard) is { } one) query.Add($"shard={one.ToString(CultureInfo.InvariantCulture)}");
@@ -53,16 +53,17 @@ internal sealed class StationCommands(CliContext desk)
 
     public Command Station()
     {
-        var id = new Argument<string>("ID") { Description = "the station's id" };
-        var order = new Argument<string?>("ORDER")
+        var id = new Argument<string>("ID") { Description = "Station id." };
+        var order = new Argument<string?>("ACTION")
         {
-            Description = "why it has nothing; pause, resume or forget it; without: show it", Arity = ArgumentArity.ZeroOrOne,
+            Description = "One of why (diagnose the station), pause, resume or forget. Omit it to show the station.",
+            Arity = ArgumentArity.ZeroOrOne,
         };
         order.AcceptOnlyFromAmong("why", "pause", "resume", "forget");
-        var by = NodeClient.By("who orders it, for the record");
+        var by = NodeClient.By("Your name, for the audit log.");
         var yes = ApiView.YesOption();
         var command = new Command("station",
-            "one station: windows with sparklines, inputs of modules, open calls, last answers; why it has nothing; pause, resume, forget it")
+            "Show a station's windows, module inputs, pending calls and recent outcomes, or diagnose, pause, resume or forget the station.")
         {
             id, order, by, yes,
         };
@@ -77,11 +78,11 @@ internal sealed class StationCommands(CliContext desk)
                 return await look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
                     answer => Explain(answer, look.Now), cancellation).ConfigureAwait(false);
             if (what == "forget")
-                await look.ConfirmAsync(parse, parse.GetValue(yes), $"Everything that is held of station {Visible(station)} will be deleted.", cancellation)
+                await look.ConfirmAsync(parse, parse.GetValue(yes), $"All state of station \"{Visible(station)}\" will be deleted.", cancellation)
                     .ConfigureAwait(false);
             return await look.ShowAsync(
                 parse, (node, stop) => node.PostAsync($"{Root}/station/{what}", new JsonObject { ["id"] = station, ["by"] = parse.GetValue(by) }, stop),
-                answer => $"station {Visible(station)} {DescribeEffect(what)} (shard {answer["shard"]} on {answer["node"]})",
+                answer => $"Station \"{Visible(station)}\" (shard {answer["shard"]} on {answer["node"]}) {DescribeEffect(what)}",
                 cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -93,8 +94,10 @@ internal sealed class StationCommands(CliContext desk)
               analytics station 4403001 resume
               analytics station 4403001 forget --yes
 
-            The answer to an order comes when it is stored. Paused: windows go on, what would call modules answers nothing, so
-            that no batch waits. Forgotten: windows, open calls and timers are deleted; the next record makes the station anew.
+            "why" starts with OK if the station is healthy. Otherwise it lists each problem with the command to run next.
+            "pause" skips module calls, so batches do not wait for the station. Its windows are still updated.
+            "forget" deletes the station's windows, pending calls and timers. The next record re-creates the station.
+            "pause", "resume" and "forget" return after the change has been committed.
             """);
         return command;
     }
@@ -102,27 +105,48 @@ internal sealed class StationCommands(CliContext desk)
     internal static string Explain(JsonNode answer, DateTimeOffset now)
     {
         List<string> text = [Visible(Text(answer["summary"]))];
-        foreach (var finding in answer["findings"] as JsonArray ?? [])
+        foreach (var findings in (answer["findings"] as JsonArray ?? []).GroupBy(finding => Text(finding!["severity"]) == "info" ? "Notes:" : "Problems:"))
         {
-            text.AddRange(["", $"- {Visible(Text(finding!["what"]))}"]);
-            foreach (var more in (string[])["detail", "next"])
-                if (finding[more]?.ToString() is { Length: > 0 } said) text.Add($"  {Visible(said)}");
+            text.AddRange(["", findings.Key]);
+            foreach (var finding in findings)
+            {
+                text.Add($"- {Visible(Text(finding!["what"]))}");
+                foreach (var more in (string[])["detail", "next"])
+                    if (finding[more]?.ToString() is { Length: > 0 } said) text.Add($"  {Visible(said)}");
+            }
         }
 
         var topics = (answer["topics"] as JsonArray ?? []).ToLookup(topic => Text(topic!["state"]) != "nothing");
         if (topics[true].Any()) text.AddRange(["", Render(
-            ["topic…", "last record", ">came", ">newest entry"],
+            ["topic…", "latest record", ">received", ">latest entry"],
             topics[true].Select(topic => (IReadOnlyList<string>)
-                [Text(topic!["topic"]), Text(topic["state"]), Since(topic["came"]), Since(topic["newest"])]))]);
-        if (topics[false].Any()) text.Add($"nothing of {string.Join(", ", topics[false].Select(topic => Text(topic!["topic"])))}");
+                [Text(topic!["topic"]), Label(topic["state"]), Since(topic["came"]), Since(topic["newest"])]))]);
+        if (topics[false].Any()) text.Add($"No data: {string.Join(", ", topics[false].Select(topic => Text(topic!["topic"])))}");
         var modules = answer["modules"] as JsonArray ?? [];
         if (modules.Count > 0) text.AddRange(["", Render(
-            ["module", "state", ">last", "why"],
-            modules.Select(module => (IReadOnlyList<string>)[Text(module!["module"]), Text(module["state"]), Since(module["time"]), Text(module["why"])]))]);
+            ["module", "state", ">latest call", "detail"],
+            modules.Select(module => (IReadOnlyList<string>)[Text(module!["module"]), Label(module["state"]), Since(module["time"]), Text(module["why"])]))]);
         return string.Join('\n', text);
 
         string Since(JsonNode? time) => time is null ? "-" : Ago(time, now) + " ago";
     }
+
+    // The API's values for topic states, module states and outcomes, in the manual's terms.
+    private static string Label(JsonNode? state) => Text(state) switch
+    {
+        "held" => "accepted",
+        "dead-letter" => "dead letter",
+        "passed-over" => "skipped",
+        "answers" => "has result",
+        "nothing" => "no result",
+        "fails" => "failed",
+        "misses" => "missing topics",
+        "waits" => "waiting for modules",
+        "owed" => "in progress",
+        "not-called" => "not called",
+        "no-code" => "not running",
+        var other => other,
+    };
 
     private static string List(JsonNode answer, DateTimeOffset now)
     {
@@ -130,12 +154,12 @@ internal sealed class StationCommands(CliContext desk)
         List<string> text = [];
         if (answer is JsonObject all)
             text.Add($"{Count(all["station_count"])} {(Number(all["station_count"]) == 1 ? "station" : "stations")}"
-                + (lines.Count == 0 ? ", none as asked for" : ""));
-        else if (lines.Count == 0) text.Add("no stations");
+                + (lines.Count == 0 && Number(all["station_count"]) > 0 ? " in total, none listed for these options" : ""));
+        else if (lines.Count == 0) text.Add("No stations found.");
         if (lines.Count > 0)
         {
             text.Add(Render(
-                ["station", "node…", ">shard", "?last record", ">age", "?>topics", ">calls", "state"],
+                ["station", "node…", ">shard", "?latest record", ">age", "?>topics", ">pending", "state"],
                 lines.Select(line => (IReadOnlyList<string>)
                 [
                     Text(line!["station"]), Text(line["node"]), Text(line["shard"]), Time(line["newest"]), Ago(line["newest"], now), Text(line["topics"]),
@@ -144,20 +168,20 @@ internal sealed class StationCommands(CliContext desk)
                 ])));
         }
 
-        if ((answer as JsonObject)?["next"] is { } next) text.Add($"more: --after {Visible(Text(next))}");
+        if ((answer as JsonObject)?["next"] is { } next) text.Add($"Next page: --after {Visible(Text(next))}");
         return string.Join('\n', text);
     }
 
     private static string DescribeEffect(string order) => order switch
     {
-        "pause" => "is paused: windows go on, its calls answer nothing",
-        "resume" => "goes on with the next record",
-        _ => "is forgotten: the next record makes it anew",
+        "pause" => "is paused. Its windows are still updated, but module calls are skipped.",
+        "resume" => "was resumed. Its next record triggers module calls again.",
+        _ => "was deleted. Its next record re-creates it.",
     };
 
     private static string Location(JsonNode? station) =>
         station!["dead_letters"] is { } count ? $"only dead letters ({count})"
-        : IsTrue(station["stale"]) ? "as the database has it" : IsTrue(station["in_memory"]) ? "in memory" : "in the database";
+        : IsTrue(station["stale"]) ? "from the last checkpoint" : IsTrue(station["in_memory"]) ? "in memory" : "in the database";
 
     private static string Dependencies(JsonArray modules) => modules.Count == 0 ? "-" : string.Join(", ", modules.Select(needed =>
         $"{needed!["module"]} ({(IsTrue(needed["available"]) ? $"{Span(Number(needed["age_seconds"]))} old" : "missing")})"));
@@ -168,9 +192,9 @@ internal sealed class StationCommands(CliContext desk)
         [
             $"station   {Visible(Text(station["station"]))}{(IsTrue(station["paused"]) ? "   PAUSED" : "")}",
             $"shard     {Text(station["shard"])} on {Text(station["node"])}, epoch {Text(station["epoch"])}, {Location(station)}",
-            $"record    {(station["newest"] is { } newest ? $"the newest is of {Time(newest)}, {Ago(newest, now)} ago by its own time" : "none is held")}; "
-                + $"{Count(station["lag"])} wait in its shard's logs",
-            $"calls     {Text(station["calls_owed"])} owed",
+            $"record    {(station["newest"] is { } newest ? $"latest at {Time(newest)}, {Ago(newest, now)} ago (event time)" : "none")}; "
+                + $"shard lag {Count(station["lag"])}",
+            $"calls     {Text(station["calls_owed"])} pending",
             "",
             "windows",
         ];
@@ -185,7 +209,7 @@ internal sealed class StationCommands(CliContext desk)
         }
 
         var modules = station["modules"] as JsonArray ?? [];
-        if (modules.Count > 0) text.AddRange(["", "modules (what a call would see now)", Indented(Render(
+        if (modules.Count > 0) text.AddRange(["", "modules (current input)", Indented(Render(
             ["module…", "ready", ">available", "missing…", "failed…", "depends on…"],
             modules.Select(module => (IReadOnlyList<string>)
             [
@@ -195,8 +219,8 @@ internal sealed class StationCommands(CliContext desk)
                 Dependencies(module["depends_on"] as JsonArray ?? []),
             ]), TableWidth))]);
         var calls = station["calls"] as JsonArray ?? [];
-        if (calls.Count > 0) text.AddRange(["", "open calls", Indented(Render(
-            ["module…", "state", ">attempts", "input taken", "due", "batches…"],
+        if (calls.Count > 0) text.AddRange(["", "pending calls", Indented(Render(
+            ["module…", "state", ">attempts", "input captured", "due", "batches…"],
             calls.Select(call => (IReadOnlyList<string>)
             [
                 Text(call!["module"]), Text(call["state"]), Text(call["attempts"]), call["captured"] is { } taken ? Ago(taken, now) + " ago" : "-",
@@ -204,10 +228,10 @@ internal sealed class StationCommands(CliContext desk)
             ]), TableWidth))]);
         var answers = station["answers"] as JsonArray ?? [];
         text.AddRange(LastCalls([.. answers.Select(answer => (JsonObject)answer!)]));
-        if (answers.Count > 0) text.AddRange(["", "last answers", Indented(Render(
-            ["answered", "module…", "outcome", "?>attempt", "?batch…", "reason"],
+        if (answers.Count > 0) text.AddRange(["", "recent outcomes", Indented(Render(
+            ["completed", "module…", "outcome", "?>attempt", "?batch…", "reason"],
             answers.Select(answer =>
-                (IReadOnlyList<string>)[Ago(answer!["time"], now) + " ago", Text(answer["module"]), Text(answer["outcome"]), Text(answer["attempt"]),
+                (IReadOnlyList<string>)[Ago(answer!["time"], now) + " ago", Text(answer["module"]), Label(answer["outcome"]), Text(answer["attempt"]),
                     Text(answer["batch_id"]), Text(answer["reason"])]), TableWidth))]);
         return string.Join('\n', text);
     }
@@ -219,13 +243,15 @@ internal sealed class StationCommands(CliContext desk)
         // The newest answer stands first, and two calls may begin in the same millisecond.
         var wave = answers.Where(answer => Text(answer["batch_id"]) == record).Reverse().OrderBy(answer => Number(answer["began"] ?? answer["time"])).ToList();
         var first = Number(wave[0]["began"] ?? wave[0]["time"]);
-        static string Milliseconds(double ms) => ms.ToString("0 ms", CultureInfo.InvariantCulture);
+        static string Milliseconds(double ms) => ms < 1 ? "<1 ms" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
         return ["", $"modules called for {Visible(record)}", Indented(Render(
-            ["module…", "after…", ">began", ">took", "outcome", "without…"],
+            ["module…", "after…", ">start offset", ">duration", "outcome", "missing topics…"],
             wave.Select(answer => (IReadOnlyList<string>)
             [
-                Text(answer["module"]), Names(answer["after"]), answer["began"] is { } began ? "+" + Milliseconds(Number(began) - first) : "-",
-                answer["took_ms"] is { } took ? Milliseconds(Number(took)) : "-", Text(answer["outcome"]), Names(answer["without"]),
+                Text(answer["module"]), Names(answer["after"]), answer["began"] is { } began ? Milliseconds(Number(began) - first) : "-",
+                // Nodes of earlier releases report only took_ms.
+                answer["took_us"] is { } us ? Duration(Number(us) / 1e6) : answer["took_ms"] is { } ms ? Milliseconds(Number(ms)) : "-",
+                Label(answer["outcome"]), Names(answer["without"]),
             ]), TableWidth))];
     }
 
@@ -242,7 +268,7 @@ internal sealed class StationCommands(CliContext desk)
                     ? SeriesOf(name, [.. list.Select(inner => (JsonArray)inner!)])
                     : [(name, list)];
                 foreach (var (title, values) in series.Take(SeriesMax)) yield return $"    {Visible(title),-32} {Series(values)}";
-                if (series.Count > SeriesMax) yield return $"    {Visible(name)}: {series.Count - SeriesMax} more (--json has them)";
+                if (series.Count > SeriesMax) yield return $"    {Visible(name)}: {series.Count - SeriesMax} more series (use --json to see all)";
             }
         }
 
