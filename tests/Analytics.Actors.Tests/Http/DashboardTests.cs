@@ -202,12 +202,13 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     [BrowserFact]
     public async Task Short_calls_are_shown_in_microseconds_in_the_dashboard_and_the_CLI()
     {
-        await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Nothing));
+        await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteNumber("kw", 1))));
+        var sent = 0;
         // The first call includes just-in-time compilation, and any call may be preempted.
         await own.Node.WaitUntilAsync("a call takes less than 1 ms", async () =>
         {
-            var offset = await own.Platform.SendAsync("METERS", """[{"stationId":"S1","value":1}]""");
-            await own.Platform.ReadAsync("MODULE-OUTPUT-M", (int)offset + 1);
+            await own.Platform.SendAsync("METERS", """[{"stationId":"S1","value":1}]""");
+            await own.Platform.ReadAsync("MODULE-OUTPUT-M", ++sent);
             return (long)(await own.Node.ReadAsync("/api/v1/answers"))[0]!["took_us"]! is > 0 and < 999;
         });
         var call = (await own.Node.ReadAsync("/api/v1/station?id=S1"))["answers"]![0]!;
