@@ -21,10 +21,10 @@ internal static class HelpText
     private static readonly Lazy<Regex> Commands = new(() =>
     {
         var names = CommandRoot.Root(CliContext.Default).Subcommands.Select(command => command.Name);
-        return new Regex($@"(?<![\w./-]){ProgramName.Default}(?= (?:--help|VERB|{string.Join('|', names)})\b)", RegexOptions.CultureInvariant);
+        return new Regex($@"(?<![\w./-]){ProgramName.Default}(?= (?:--help|COMMAND|{string.Join('|', names)})\b)", RegexOptions.CultureInvariant);
     });
 
-    /// <summary>A text for people, whose commands, "analytics VERB", can be typed as they stand here: ./analytics in a clone.</summary>
+    /// <summary>Replaces the program name in commands with the name that the user typed, such as ./analytics in a clone.</summary>
     public static string AsTyped(string text) => AsTyped(text, ProgramName.Typed);
 
     internal static string AsTyped(string text, string name) =>
@@ -33,7 +33,7 @@ internal static class HelpText
     /// <summary>The top-level help, which lists every visible command.</summary>
     public static string OfRoot(CommandTree root, int width)
     {
-        List<string> lines = ["analytics VERB [options]      analytics VERB --help tells more of one", ""];
+        List<string> lines = ["analytics COMMAND [options]      Run \"analytics COMMAND --help\" for details.", ""];
         foreach (var (title, commands, summary) in root.Overview)
             lines.AddRange(Entry($"{title,-8}  {string.Join(", ", commands.Select(command => command.Name))}", summary, 29, width));
         return string.Join('\n', lines);
@@ -47,19 +47,22 @@ internal static class HelpText
         List<string> lines = [.. Screen.Wrap(Usage(command), width, 4), .. Screen.Wrap($"  {command.Description}", width, 2)];
         foreach (var paragraph in isExample[false]) lines.AddRange(["", .. Screen.Wrap(paragraph.Replace('\n', ' '), width)]);
 
-        List<(string Name, string Says)> entries =
-        [
-            .. command.Arguments.Where(argument => !argument.Hidden).Select(argument => (argument.Name, Describe(argument))),
-            .. command.Subcommands.Where(below => !below.Hidden).Select(below => (below.Name, below.Description ?? "")),
-            .. command.Options.Where(option => !option.Hidden && option is not HelpOption).OrderBy(NodeClient.IsAccess)
-                .Select(option => (Name(option), Describe(option))),
-        ];
+        var entries = Entries(command);
         var indent = entries.Select(entry => entry.Name.Length + 2 + Gap).Where(length => length <= NameWidthMax).DefaultIfEmpty(NameWidthMax).Max();
         if (entries.Count > 0) lines.Add("");
         foreach (var (name, says) in entries) lines.AddRange(Entry($"  {name}", says, indent, width));
         foreach (var example in isExample[true]) lines.AddRange(["", .. example.TrimEnd().Split('\n')]);
         return string.Join('\n', lines);
     }
+
+    /// <summary>The visible arguments, subcommands and options of a command, with their descriptions and defaults.</summary>
+    public static List<(string Name, string Description)> Entries(Command command) =>
+    [
+        .. command.Arguments.Where(argument => !argument.Hidden).Select(argument => (argument.Name, Describe(argument))),
+        .. command.Subcommands.Where(below => !below.Hidden).Select(below => (below.Name, below.Description ?? "")),
+        .. command.Options.Where(option => !option.Hidden && option is not HelpOption).OrderBy(NodeClient.IsAccess)
+            .Select(option => (Name(option), Describe(option))),
+    ];
 
     // The text beside the name, or below it where the name is too long.
     private static IEnumerable<string> Entry(string name, string says, int indent, int width)
@@ -74,11 +77,11 @@ internal static class HelpText
     public static IReadOnlyList<string> Names(Command command) =>
         command is RootCommand ? [] : [.. command.Parents.OfType<Command>().Take(1).SelectMany(Names), command.Name];
 
-    private static string Usage(Command command)
+    public static string Usage(Command command)
     {
         var arguments = command.Arguments.Where(argument => !argument.Hidden)
             .Select(argument => argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name);
-        return string.Join(' ', Names(command).Prepend("analytics").Concat(command.Subcommands.Count > 0 ? ["VERB"] : arguments).Append("[options]"));
+        return string.Join(' ', Names(command).Prepend("analytics").Concat(command.Subcommands.Count > 0 ? ["COMMAND"] : arguments).Append("[options]"));
     }
 
     private static string Name(Option option)
