@@ -20,8 +20,11 @@ internal static class CallOutcomeKinds
 /// <param name="Reason">Why there is no result.</param>
 internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory<byte> Json, string Reason)
 {
-    /// <summary>How long the module's code ran, in milliseconds. At most the call timeout.</summary>
-    public long DurationMs { get; init; }
+    /// <summary>How long the module's code ran, in microseconds. At most the call timeout.</summary>
+    public long DurationUs { get; init; }
+
+    /// <summary><see cref="DurationUs"/> in whole milliseconds.</summary>
+    public long DurationMs { get => DurationUs / 1_000; init => DurationUs = value * 1_000; }
 
     /// <summary>The reason of an enabled module for which there is no code: neither a built-in one nor the user's.</summary>
     public const string NoCode = "no-code";

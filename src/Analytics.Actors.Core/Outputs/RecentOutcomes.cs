@@ -14,9 +14,12 @@ internal readonly record struct RecentOutcome(
 
 /// <summary>Details of the module call that produced an outcome.</summary>
 /// <param name="BeganMs">When the last attempt was dispatched, in ms; 0 if a previous owner dispatched it.</param>
-/// <param name="TookMs">How long the module ran.</param>
+/// <param name="TookUs">How long the module ran, in microseconds.</param>
 /// <param name="Without">The topics that were missing from the input or were stale outputs.</param>
-internal readonly record struct CompletedCall(long BeganMs, long TookMs, IReadOnlyList<string> Without);
+internal readonly record struct CompletedCall(long BeganMs, long TookUs, IReadOnlyList<string> Without)
+{
+    public long TookMs => TookUs / 1_000;
+}
 
 /// <summary>A bounded history of the latest outcomes of one shard's stations, for diagnostics. It is not persisted, so a new owner starts empty.</summary>
 /// <remarks>Batch ids are copied inline into the queue. As strings they would survive garbage collections, which pause all threads while they move

@@ -21,14 +21,14 @@ internal static class CallOutcomes
                 var alone = isAlone ? station.Context.Outputs.Upload(
                     module.OutputTopic, station.Id, UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, nowMs),
                     trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", nowMs, trigger.Traces) : null;
-                Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationMs);
+                Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs);
                 return alone;
             case CallOutcomeKind.Nothing:
                 Report(station, trigger, Outcome.Nothing, default, outcome.Reason.Length > 0 ? outcome.Reason : "the module returned no result", nowMs,
-                    outcome.DurationMs);
+                    outcome.DurationUs);
                 return null;
             default:
-                Report(station, trigger, Outcome.Error, default, outcome.Reason, nowMs, outcome.DurationMs);
+                Report(station, trigger, Outcome.Error, default, outcome.Reason, nowMs, outcome.DurationUs);
                 // No batch waits for this error, so it would otherwise go unreported.
                 if (isAlone) Reject(station, module, trigger, outcome.Reason, nowMs);
                 return null;
@@ -53,10 +53,10 @@ internal static class CallOutcomes
         });
     }
 
-    private static void Report(Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookMs)
+    private static void Report(Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs)
     {
         var (outputs, outcomes) = (station.Context.Outputs, station.Context.Outcomes);
-        CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookMs, input.Without) : null;
+        CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
         foreach (var debt in trigger.Batches) outcomes.Route(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call);
         if (trigger.Batches.Count == 0) outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }

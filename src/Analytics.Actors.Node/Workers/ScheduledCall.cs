@@ -62,6 +62,6 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
     private CallReport Timed(in CallOutcome outcome, TimeSpan ran, bool isReleased)
     {
         if (activity is not null) Traces.EndCall(activity, outcome);
-        return new(outcome with { DurationMs = Math.Min((long)ran.TotalMilliseconds, order.Module.CallTimeoutMs) }, ran, isReleased);
+        return new(outcome with { DurationUs = (long)Math.Min(ran.TotalMicroseconds, order.Module.CallTimeoutMs * 1_000.0) }, ran, isReleased);
     }
 }

@@ -11,6 +11,9 @@ internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams
     /// <summary>Of a node that has not started: it has read nothing.</summary>
     public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("The node has not started."));
 
+    /// <summary>How long unread records have been waiting, as observed by <see cref="LagsAsync"/>.</summary>
+    public WaitingRecords Waiting { get; } = new(TimeProvider.System);
+
     /// <summary>
     /// How far the cluster has read source partitions, as this node has them to tell: each by the node of the shard that
     /// <see cref="ShardSettings.ReporterOf"/> names. With the log's end, null where that is not known.
@@ -40,6 +43,7 @@ internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams
         var ends = new Dictionary<TopicPartition, long?>();
         foreach (var partition in positions.Select(position => position.Partition).Distinct())
             ends[partition] = await streams.EndOf(partition).ConfigureAwait(false);
+        Waiting.Observe(positions.Select(position => (position.Shard, position.Partition, position.Next, ends[position.Partition])));
         return positions.GroupBy(position => position.Shard).ToDictionary(
             shard => shard.Key, shard => shard.Sum(position => Math.Max(0, (ends[position.Partition] ?? 0) - (position.Next ?? 0))));
     }

@@ -34,17 +34,18 @@ internal static class OutcomeViews
             ["reason"] = one.Answer.Reason,
             ["attempt"] = one.Answer.Attempt,
             ["took_ms"] = one.Answer.Call?.TookMs,
+            ["took_us"] = one.Answer.Call?.TookUs,
             ["result"] = one.Window is { } window ? StationViews.Fields(window) : one.Json.IsEmpty ? null : StationViews.Parse(one.Json),
         })]);
     }, (picture, request) => ClusterMerge.First(
         new JsonArray([.. Sort(picture.Received.SelectMany(ClusterMerge.Take), OrderOf(request), line => ClusterMerge.Number(line["time"]),
-            line => ClusterMerge.Number(line["took_ms"]))]), JsonResponses.Limit(request, 50, MaxLimit)));
+            TookUs)]), JsonResponses.Limit(request, 50, MaxLimit)));
 
     private static List<(RecentOutcome Answer, InputFragment? Window, ReadOnlyMemory<byte> Json)> Capture(
         PipelineConfiguration pipeline, Shard shard, string? module, string order, int limit) =>
     [
         .. Sort(shard.Outputs.Recent.Last(module).Where(answer => order != "failed" || answer.Outcome == Outcome.Error), order,
-            answer => answer.AtMs, answer => answer.Call?.TookMs ?? 0).Take(limit).Select(answer =>
+            answer => answer.AtMs, answer => answer.Call?.TookUs ?? 0).Take(limit).Select(answer =>
         {
             if (answer.Outcome != Outcome.Result || !shard.Stations.TryGetValue(answer.Station, out var station)) return (answer, null, default);
             var window = pipeline.Modules.TryGetValue(answer.Module, out var configured) ? station.FindWindow(configured.OutputTopic) : null;
@@ -52,6 +53,9 @@ internal static class OutcomeViews
             return (answer, window is null ? null : StationViews.Capture(window).Fragment, last);
         }),
     ];
+
+    // Nodes of earlier releases report only took_ms.
+    private static decimal TookUs(JsonObject line) => line["took_us"] is { } us ? ClusterMerge.Number(us) : ClusterMerge.Number(line["took_ms"]) * 1_000;
 
     private static IEnumerable<T> Sort<T>(IEnumerable<T> answers, string order, Func<T, decimal> time, Func<T, decimal> took) =>
         order == "slowest" ? answers.OrderByDescending(took).ThenByDescending(time) : answers.OrderByDescending(time);

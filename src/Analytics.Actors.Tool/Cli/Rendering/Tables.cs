@@ -114,12 +114,23 @@ internal static class Tables
     /// <summary>A span as its two largest units.</summary>
     public static string Span(double seconds) => Math.Max(0, seconds) switch
     {
+        // Timestamps have a resolution of 1 ms, so a difference of zero means less than that.
+        < 0.000_001 => "<1ms",
+        < 0.000_999_5 and var brief => (brief * 1_000_000).ToString("0'µs'", CultureInfo.InvariantCulture),
         < 1 and var instant => (instant * 1_000).ToString("0'ms'", CultureInfo.InvariantCulture),
         < 10 and var few => few.ToString("0.0's'", CultureInfo.InvariantCulture),
         < 60 and var some => some.ToString("0's'", CultureInfo.InvariantCulture),
         < 3_600 and var more => string.Create(CultureInfo.InvariantCulture, $"{(int)more / 60}m{(int)more % 60:00}s"),
         < 86_400 and var hours => string.Create(CultureInfo.InvariantCulture, $"{(int)hours / 3_600}h{(int)hours % 3_600 / 60:00}m"),
         var days => string.Create(CultureInfo.InvariantCulture, $"{(long)days / 86_400}d{(long)days % 86_400 / 3_600:00}h"),
+    };
+
+    /// <summary>Formats the measured duration of a module call in microseconds or milliseconds.</summary>
+    public static string Duration(double seconds) => (seconds * 1_000_000) switch
+    {
+        < 1 => "<1 µs",
+        < 999.5 and var us => us.ToString("0' µs'", CultureInfo.InvariantCulture),
+        var us => (us / 1_000).ToString("0.0' ms'", CultureInfo.InvariantCulture),
     };
 
     public static string Bytes(JsonNode? value) => Number(value) switch
