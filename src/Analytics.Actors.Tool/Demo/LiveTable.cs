@@ -91,7 +91,7 @@ internal sealed class LiveTable
         CultureInfo.InvariantCulture,
         $"{snapshot.Elapsed.TotalSeconds:0} s {snapshot.Phase}: {snapshot.Records} records, {snapshot.RecordsPerSecond:0}/s, "
             + $"lag {snapshot.Lag}, {snapshot.Calls} calls, {snapshot.Errors} errors, {snapshot.BatchesOpen} open batches, {snapshot.Uploads} "
-            + $"uploads, {snapshot.DeadLetters} dead letters, p50 {snapshot.LatencyP50Ms} ms, p99 {snapshot.LatencyP99Ms} ms, {snapshot.Faults} "
+            + $"uploads, {snapshot.DeadLetters} dead letters, p50 {Latency(snapshot.LatencyP50Ms)}, p99 {Latency(snapshot.LatencyP99Ms)}, {snapshot.Faults} "
             + $"faults{string.Concat(snapshot.Ended.Select(node => $"; {node}"))}");
 
     private async Task DrawAsync(CancellationToken cancellation)
@@ -128,8 +128,11 @@ internal sealed class LiveTable
 
     private static string Totals(DemoSnapshot snapshot) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{snapshot.RecordsPerSecond:0} records/s   p50 {snapshot.LatencyP50Ms} ms, p99 {snapshot.LatencyP99Ms} ms   {snapshot.Uploads} "
+        $"{snapshot.RecordsPerSecond:0} records/s   p50 {Latency(snapshot.LatencyP50Ms)}, p99 {Latency(snapshot.LatencyP99Ms)}   {snapshot.Uploads} "
             + $"uploads, {snapshot.DeadLetters} dead letters, {snapshot.Faults} faults");
+
+    // The latency is zero until the first upload has been measured.
+    private static string Latency(long ms) => ms == 0 ? "-" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
 
     private static string Count(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
 

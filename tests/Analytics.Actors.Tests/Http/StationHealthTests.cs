@@ -62,12 +62,11 @@ public sealed class StationHealthTests
     }
 
     [Theory]
-    [InlineData(0, "<1 µs", "<1ms")]
-    [InlineData(0.000_042, "42 µs", "42µs")]
-    [InlineData(0.000_999_6, "1.0 ms", "1ms")]
-    [InlineData(0.012_3, "12.3 ms", "12ms")]
-    public void Short_durations_are_never_printed_as_zero(double seconds, string duration, string span) =>
-        (Tables.Duration(seconds), Tables.Span(seconds)).ShouldBe((duration, span));
+    [InlineData(0, "<1ms")]
+    [InlineData(0.000_042, "42µs")]
+    [InlineData(0.000_999_6, "1ms")]
+    [InlineData(0.012_3, "12ms")]
+    public void Short_durations_are_never_printed_as_zero(double seconds, string text) => Tables.Span(seconds).ShouldBe(text);
 
     private static void ShouldHaveOneFinding(StationFacts facts, bool isOk, string summary)
     {

@@ -250,7 +250,8 @@ internal sealed class StationCommands(CliContext desk)
             [
                 Text(answer["module"]), Names(answer["after"]), answer["began"] is { } began ? Milliseconds(Number(began) - first) : "-",
                 // Nodes of earlier releases report only took_ms.
-                answer["took_us"] is { } us ? Duration(Number(us) / 1e6) : answer["took_ms"] is { } ms ? Milliseconds(Number(ms)) : "-",
+                answer["took_us"] is { } us ? ModuleCommands.CallDuration(Number(us) / 1_000)
+                    : answer["took_ms"] is { } ms ? Milliseconds(Number(ms)) : "-",
                 Label(answer["outcome"]), Names(answer["without"]),
             ]), TableWidth))];
     }

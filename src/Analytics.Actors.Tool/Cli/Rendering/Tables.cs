@@ -125,14 +125,6 @@ internal static class Tables
         var days => string.Create(CultureInfo.InvariantCulture, $"{(long)days / 86_400}d{(long)days % 86_400 / 3_600:00}h"),
     };
 
-    /// <summary>Formats the measured duration of a module call in microseconds or milliseconds.</summary>
-    public static string Duration(double seconds) => (seconds * 1_000_000) switch
-    {
-        < 1 => "<1 µs",
-        < 999.5 and var us => us.ToString("0' µs'", CultureInfo.InvariantCulture),
-        var us => (us / 1_000).ToString("0.0' ms'", CultureInfo.InvariantCulture),
-    };
-
     public static string Bytes(JsonNode? value) => Number(value) switch
     {
         < 10_000 and var few => few.ToString("0' B'", CultureInfo.InvariantCulture),
