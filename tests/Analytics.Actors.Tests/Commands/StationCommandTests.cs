@@ -45,7 +45,8 @@ public sealed class StationCommandTests : IDisposable
         run.Output.ShouldContain("on node-1) is paused. Its windows are still updated, but module calls are skipped.");
         (await CommandRun.AtAsync(node, "station", Station)).Lines[0].ShouldEndWith("PAUSED");
         (await CommandRun.AtAsync(node, "stations")).Output.ShouldContain("PAUSED");
-        (await CommandRun.AtAsync(node, "log", "tail", "--station", Station)).Output.ShouldContain($"StationSteered: {Station} Pause by anna");
+        (await CommandRun.AtAsync(node, "log", "tail", "--station", Station)).Output
+            .ShouldContain($"StationSteered: Station {Station} executed the command Pause, requested by anna.");
 
         await SendAsync(2);
         (await NextUploadAsync())["missing"]!.AsArray().ShouldHaveSingleItem()!.GetValue<string>().ShouldBe(Station);
@@ -58,10 +59,10 @@ public sealed class StationCommandTests : IDisposable
         (await NextUploadAsync())["missing"]!.AsArray().ShouldBeEmpty();
 
         run = await CommandRun.AtAsync(node, "station", Station, "forget");
-        (run.Code, run.Error.Trim()).ShouldBe((2, $"All state of station \"{Station}\" will be deleted. Say --yes."));
+        (run.Code, run.Error.Trim()).ShouldBe((2, $"All state of station \"{Station}\" will be deleted. Add --yes to confirm."));
         (await CommandRun.AtAsync(node, "station", Station, "forget", "--yes")).Code.ShouldBe(0);
         run = await CommandRun.AtAsync(node, "station", Station, "pause");
-        (run.Code, run.Error.Trim()).ShouldBe((1, $"there is no station \"{Station}\""));
+        (run.Code, run.Error.Trim()).ShouldBe((1, $"Station \"{Station}\" was not found. Check the id with \"analytics stations\"."));
         (await node.ReadAsync("/api/v1/stations"))["station_count"]!.GetValue<int>().ShouldBe(1);
         await SendAsync(4);
         (await NextUploadAsync())["missing"]!.AsArray().ShouldBeEmpty();

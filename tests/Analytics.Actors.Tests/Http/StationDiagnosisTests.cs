@@ -60,7 +60,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
 
         // It is found from where one looks first, too.
         (await CommandRun.AtAsync(node, "cluster", "status")).Lines.ShouldContain(line =>
-            line.StartsWith("- node-1: topic SCHEDULE-DEVICE-METER: dead letters of station dead one; the newest: wrong-type: ")
+            line.StartsWith("- node-1: Topic SCHEDULE-DEVICE-METER has dead letters for station dead one. Latest: wrong-type: ")
             && line.EndsWith("analytics station 'dead one' why"));
 
         // Who asks for the station itself is told of them too.
@@ -81,8 +81,8 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
             $"^All records from SCHEDULE-STATION-REALTIME-DATA were skipped: the latest record has the timestamp {lastYear[..10]} .*; "
             + "the window starts at .*35d ago");
         (await node.ReadAsync("/health"))["notes"]!.AsArray().ShouldContain(note => note!.ToString()
-            == "topic SCHEDULE-STATION-REALTIME-DATA: records too old for its window, of station S1; the newest: 1 record older than 35d was not kept; "
-            + "see: analytics station S1 why");
+            == "Topic SCHEDULE-STATION-REALTIME-DATA has records that are too old for its window for station S1. "
+            + "Latest: 1 record older than the ttl of 35d was skipped. Run: analytics station S1 why");
         // One of today puts it right.
         await platform.SendRealtimeAsync("S1");
         await UntilAsync("S1", answer => State(answer, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "held" && State(answer, "modules", "peak") == "answers");
@@ -99,13 +99,13 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await platform.SendAsync("SCHEDULE-STATION-REALTIME-DATA",
             $$$"""{"realTimeData": [{"stationId": "bare", "sendTime": "{{{DateTimeOffset.UtcNow:O}}}"}]}""");
         (await UntilAsync("bare", answer => State(answer, "modules", "peak") == "answers"))["summary"]!.ToString()
-            .ShouldEndWith("the latest row has no gunPower.gunNo and no value");
-        const string Lacking = "gunPower.outputPowerPerGunMax: 0 stands there";
+            .ShouldEndWith("the latest row has no gunPower.gunNo and no values");
+        const string Lacking = "gunPower.outputPowerPerGunMax (filled with 0)";
         foreach (var station in new[] { "S1", "S2" })
             await UntilAsync(station, answer => answer["summary"]!.ToString()
                 .EndsWith($"Topic SCHEDULE-STATION-REALTIME-DATA has a warning: the latest row has no {Lacking}", StringComparison.Ordinal));
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Select(note => note!.ToString()).Where(note => note.Contains(Lacking, StringComparison.Ordinal))
-            .ShouldHaveSingleItem().ShouldStartWith($"topic SCHEDULE-STATION-REALTIME-DATA: 1 record had no {Lacking} (S");
+            .ShouldHaveSingleItem().ShouldStartWith($"Topic SCHEDULE-STATION-REALTIME-DATA: 1 record had no {Lacking} (S");
     }
 
     [Fact]
@@ -120,8 +120,8 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         well["summary"]!.ToString().ShouldBe("OK. 1 of 2 modules has results.");
         (await CommandRun.AtAsync(node, "station", "well", "why")).Output.ShouldContain("- The station has no data from SCHEDULE-DEVICE-METER.");
         var status = await CommandRun.AtAsync(node, "cluster", "status");
-        status.Lines.ShouldContain(line => line.StartsWith("- node-1: module peak: its last call failed for station ill; the newest: ")
-            && line.Contains("no model of it (") && line.EndsWith("); see: analytics station ill why"));
+        status.Lines.ShouldContain(line => line.StartsWith("- node-1: Module peak failed in its last call for station ill. Latest: ")
+            && line.Contains("no model of it (") && line.EndsWith("). Run: analytics station ill why"));
         var trouble = (await node.ReadAsync("/api/v1/troubles")).AsArray().ShouldHaveSingleItem()!;
         (trouble["station"]!.ToString(), trouble["of"]!.ToString(), trouble["kind"]!.ToString()).ShouldBe(("ill", "peak", "call-error"));
         var results = await CommandRun.AtAsync(node, "results", "peak");
@@ -138,8 +138,8 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         (await NotesAsync()).ShouldNotContain(note => note.Contains("CP-", StringComparison.Ordinal));
         await platform.SendRealtimeAsync("cp-l0O1");
         await UntilAsync("cp-l0O1", answer => (bool)answer["known"]!);
-        (await NotesAsync()).Where(note => note.Contains("almost like", StringComparison.Ordinal)).ShouldHaveSingleItem()
-            .ShouldBe("station cp-l0O1 is new, and CP-1001 is written almost like it: one may be a mistake; see: analytics station cp-l0O1 why");
+        (await NotesAsync()).Where(note => note.Contains("almost the same", StringComparison.Ordinal)).ShouldHaveSingleItem()
+            .ShouldBe("Station cp-l0O1 is new, and its id is almost the same as CP-1001. One of the ids may be misspelled. Run: analytics station cp-l0O1 why");
         (await node.ReadAsync("/api/v1/stations/cp-l0O1/why"))["findings"]![0]!["what"]!.ToString()
             .ShouldBe("The station is new, and its id is almost identical to \"CP-1001\". One of the ids may be misspelled.");
         (await node.ReadAsync("/api/v1/stations/CP-1001/why"))["findings"]![0]!["what"]!.ToString()
@@ -179,7 +179,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
             .ShouldBe("The station is new, and its id is almost identical to \"BER-01\". One of the ids may be misspelled.");
         Next(why, 0).ShouldBe("analytics station BER-01 why");
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Where(IsOfNew).ShouldHaveSingleItem()!.ToString()
-            .ShouldBe("1 new station in the last hour: BER-O1; near it is BER-01");
+            .ShouldBe("1 new station in the last hour: BER-O1. The id BER-O1 is similar to BER-01.");
         (await node.ReadAsync("/api/v1/stations/BER-01/why"))["findings"]!.AsArray()
             .ShouldNotContain(finding => finding!["what"]!.ToString().StartsWith("The station is new"));
     }
