@@ -109,7 +109,7 @@ function results(shown, outputs, now) {
   }), "No modules are enabled.");
 }
 
-const noResult = answer => answer.reason ? `No result: ${answer.reason}` : "No result";
+const noResult = answer => answer.reason ? answer.reason.replace(/^the /, "The ") : "No result";
 
 // The first plain values of a result, in a line.
 const gist = result => Object.entries(result).filter(([name, value]) => name !== "station_id" && (typeof value === "number" || (typeof value === "string" && value.length < 40)))

@@ -269,7 +269,7 @@ internal sealed class StationDiagnosis
         {
             NoCode => "is not running",
             Pending => "has a call in progress",
-            NoResult => "returned no result",
+            NoResult => "has no output",
             NotCalled => "was not called recently",
             _ => "failed",
         }
