@@ -246,7 +246,8 @@ internal sealed class StationDiagnosis
         let age = now - DateTimeOffset.FromUnixTimeMilliseconds(call.CapturedMs!.Value)
         where age >= StuckAfter && age.TotalMilliseconds >= (pipeline.Modules.GetValueOrDefault(call.Module)?.CallTimeoutMs ?? 0)
         select new Finding(
-            $"A call of module {call.Module} has been pending for {Rounded(age)}.", $"State: {call.State}. Attempts: {call.Attempts}.", "analytics modules list");
+            $"A call of module {call.Module} has been pending for {Rounded(age)}.", $"State: {call.State}. Attempts: {call.Attempts}.",
+            "analytics modules list");
 
     // Few stations send every topic, for example because they have no solar panels. Missing data is a problem only if no module can work without it.
     private IEnumerable<Finding> OfAbsent()
