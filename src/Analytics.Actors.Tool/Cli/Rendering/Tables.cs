@@ -114,6 +114,9 @@ internal static class Tables
     /// <summary>A span as its two largest units.</summary>
     public static string Span(double seconds) => Math.Max(0, seconds) switch
     {
+        // Timestamps have a resolution of 1 ms, so a difference of zero means less than that.
+        < 0.000_001 => "<1ms",
+        < 0.000_999_5 and var brief => (brief * 1_000_000).ToString("0'µs'", CultureInfo.InvariantCulture),
         < 1 and var instant => (instant * 1_000).ToString("0'ms'", CultureInfo.InvariantCulture),
         < 10 and var few => few.ToString("0.0's'", CultureInfo.InvariantCulture),
         < 60 and var some => some.ToString("0's'", CultureInfo.InvariantCulture),
