@@ -280,7 +280,7 @@ internal sealed class StoreRefusedException(string message) : Exception(message)
 {
     /// <param name="database">The name of the database in messages.</param>
     public static StoreRefusedException ShardCountMismatch(string database, int stored, int given) => new(
-        $"{database} has {stored} shards, but the node is configured for {given}. Set \"shards\" to {stored} in the node configuration, "
+        $"The node is configured for {given} shards, but {database} has {stored} shards. Set \"shards\" to {stored} in the node configuration, "
         + $"or stop all nodes and run \"analytics store reshard {given}\".");
 }
 

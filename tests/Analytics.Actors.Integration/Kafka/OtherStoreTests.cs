@@ -22,7 +22,7 @@ public sealed class OtherStoreTests(SharedKafka kafka)
         sent.AddRange(
             (await Task.WhenAll(Enumerable.Range(0, Cluster.Partitions).Select(partition => records.SendAsync(partition)))).SelectMany(numbers => numbers));
         await records.WaitUploadedAsync(sent);
-        first.Logged("revoked").ShouldBe(0, "the first one keeps its sources");
+        first.Logged("ShardFenced").ShouldBe(0, "the first node keeps its shards");
         (await first.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
         await cluster.StartedAsync(other);
         (await other.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());

@@ -55,9 +55,9 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         run = await Look("stations", "--prefix", "Süd/2 ");
         run.Output.ShouldContain(LiveNodeFixture.Odd);
         run.Output.ShouldNotContain(LiveNodeFixture.Plain);
-        (await Look("stations", "--prefix", "nobody")).Output.ShouldContain("none as asked for");
+        (await Look("stations", "--prefix", "nobody")).Output.ShouldContain("none listed for these options");
         run = await Look("stations", "--limit", "1");
-        run.Output.ShouldContain($"more: --after {LiveNodeFixture.Plain}");
+        run.Output.ShouldContain($"Next page: --after {LiveNodeFixture.Plain}");
         (await Json("stations", "--after", LiveNodeFixture.Plain))["stations"]!.AsArray().ShouldHaveSingleItem()!["station"]!.GetValue<string>()
             .ShouldBe(LiveNodeFixture.Odd);
 
@@ -89,14 +89,14 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         run.Code.ShouldBe(0, run.Error);
         run.Lines[0].ShouldBe($"station   {LiveNodeFixture.Odd}");
         run.Lines[1].ShouldMatch("shard     [0-3] on node-1, epoch 1, in memory");
-        run.Lines[2].ShouldMatch(@"record    the newest is of .*Z, [0-9.hms]+ ago by its own time; 0 wait in its shard's logs");
+        run.Lines[2].ShouldMatch(@"record    latest at .*Z, [0-9.hms]+ ago \(event time\); shard lag 0");
         run.Output.ShouldContain("  SCHEDULE-STATION-REALTIME-DATA  ");
         run.Output.ShouldMatch(@"outputPowerPerGunAvg\[1\] +▁+█  0 to 20\.5, last 20\.5");
         run.Row("load_prediction").ShouldBe(["load_prediction", "yes", "100%", "-", "-", "-"]);
         run.Row("station_guidance")[^3].ShouldBe("load_prediction", "what it depends on, and how old that is");
         run.Output.ShouldMatch($@"s ago +load_prediction   result +1  SCHEDULE-STATION-REALTIME-DATA:0:{fixture.RealtimeOffset} +-");
         run.Output.ShouldContain($"modules called for SCHEDULE-STATION-REALTIME-DATA:0:{fixture.RealtimeOffset}\n");
-        run.Output.ShouldMatch(@"  load_prediction +- +\+0 ms +\d+ ms  result   -\n +station_guidance  load_prediction +\+\d+ ms +\d+ ms  result   -\n");
+        run.Output.ShouldMatch(@"  load_prediction +- +<1 ms +[\d.]+ [µm]s  result   -\n +station_guidance  load_prediction +<?\d+ ms +[\d.]+ [µm]s  result   -\n");
 
         var json = await Json("station", LiveNodeFixture.Plain);
         json["modules"]!.AsArray().Select(module => (string)module!["module"]!).ShouldBe(["load_prediction", "station_guidance"]);
@@ -105,7 +105,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
 
         run = await Look("station", "nobody");
         run.Code.ShouldBe(1);
-        run.Error.ShouldContain("no station 'nobody'");
+        run.Error.ShouldContain("Station \"nobody\" was not found.");
     }
 
     [Fact]

@@ -42,7 +42,7 @@ public class LiveTableTests
         live.Complete();
         await live.RunAsync(CancellationToken.None);
         writer.ToString()
-            .ShouldBe("3 s running: 1334 records, 320/s, lag 20, 77 calls, 2 errors, 4 open batches, 66 uploads, 5 dead letters, p50 0 ms, p99 0 ms, 0 faults"
+            .ShouldBe("3 s running: 1334 records, 320/s, lag 20, 77 calls, 2 errors, 4 open batches, 66 uploads, 5 dead letters, p50 -, p99 -, 0 faults"
                 + Environment.NewLine);
     }
 

@@ -115,7 +115,8 @@ public sealed class ClusterResponseTests : IDisposable
                 ((string?)(await node.ReadAsync($"/api/v1/stations/{station}x/why"))["near"]).ShouldBe(station);
                 var why = await node.ReadAsync($"/api/v1/stations/{station}/why");
                 ((string)why["node"]!, (string)why["modules"]![0]!["state"]!).ShouldBe((ownerOf[station], "answers"));
-                ((string)why["summary"]!).ShouldStartWith("all modules answer: not all is right with METERS: a part of the last record is a dead letter: wrong-type");
+                ((string)why["summary"]!).ShouldStartWith(
+                    "All modules have results. Topic METERS has a warning: part of the latest record became a dead letter: wrong-type");
             }
 
             var health = await node.ReadAsync("/health");
@@ -213,12 +214,14 @@ public sealed class ClusterResponseTests : IDisposable
         ((double)shown["age_seconds"]!).ShouldBeInRange(0, 60);
         shown["windows"]!["METERS"]!["input"]!["value"]!.ToJsonString().ShouldBe("1");
         var why = await node.ReadAsync($"/api/v1/stations/{station}/why");
-        ((string)why["summary"]!, (bool)why["known"]!, (string)why["node"]!).ShouldBe(("node node-2, which runs its shard, does not answer", true, "node-1"));
+        ((string)why["summary"]!, (bool)why["known"]!, (string)why["node"]!)
+            .ShouldBe(("Node node-2, which owns the station's shard, is unreachable.", true, "node-1"));
         // One that may have come to node-2 just now is none of which nobody has heard.
         var strange = Enumerable.Range(0, 100).Select(number => $"strange-{number}")
             .First(id => node.Host.Options.ShardOf(id) == node.Host.Options.ShardOf(station));
         why = await node.ReadAsync($"/api/v1/stations/{strange}/why");
-        ((string)why["summary"]!, (bool)why["known"]!).ShouldBe(("node node-2, which runs its shard, does not answer", false));
+        ((string)why["summary"]!, (bool)why["known"]!)
+            .ShouldBe(("Node node-2, which owns the station's shard, is unreachable.", false));
         (await node.GetAsync("/api/v1/stations/nobody")).Status.ShouldBe(HttpStatusCode.NotFound);
         (await PostAsync(node, "/api/v1/cluster/leave", new JsonObject { ["node"] = "node-2", ["by"] = "anna" })).Status.ShouldBe(
             HttpStatusCode.ServiceUnavailable);

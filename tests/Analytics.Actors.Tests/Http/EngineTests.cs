@@ -73,7 +73,7 @@ public sealed class EngineTests : IDisposable
         answers.Count.ShouldBe(stations.Count + 1);
         for (var index = 0; index < stations.Count; index++)
             (answers[index].Station, answers[index].ResultJson).ShouldBe((stations[index], $$"""{"value":{{index}}}"""), answers[index].ToString());
-        (answers[stations.Count].Outcome, answers[stations.Count].Reason).ShouldBe((Outcome.Error, "no station 'nobody'"));
+        (answers[stations.Count].Outcome, answers[stations.Count].Reason).ShouldBe((Outcome.Error, "Station \"nobody\" was not found."));
 
         var given = await engine.AnalyzeAsync(
             new AnalyzeRequest { Module = "m", Station = "S1", Data = new Struct { Fields = { ["value"] = Value.ForNumber(7.5) } } });
@@ -84,7 +84,7 @@ public sealed class EngineTests : IDisposable
         raised.Outcome.ShouldBe(Outcome.Error);
         raised.Reason.ShouldNotBeEmpty();
         await RefusedAsync(engine, new AnalyzeRequest { Module = "n", Station = "S1" }, StatusCode.NotFound, "is not in the pipeline");
-        await RefusedAsync(engine, new AnalyzeRequest { Module = "m", Station = "nobody" }, StatusCode.NotFound, "no station 'nobody'");
+        await RefusedAsync(engine, new AnalyzeRequest { Module = "m", Station = "nobody" }, StatusCode.NotFound, "Station \"nobody\" was not found.");
         foreach (var wrong in (string[])["[1]", "{", "7", """{"a": 1, "_data_quality": {"total_topics": "x"}}"""])
             await RefusedAsync(engine, new AnalyzeRequest { Module = "m", Station = "S1", DataJson = wrong }, StatusCode.InvalidArgument, "data: ");
     }

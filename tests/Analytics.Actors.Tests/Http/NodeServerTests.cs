@@ -123,7 +123,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     {
         var (status, body) = await node.GetAsync("/api/v1/stations/no/such%20station");
         status.ShouldBe(HttpStatusCode.NotFound);
-        body["error"]!.GetValue<string>().ShouldBe("no station 'no/such station'");
+        body["error"]!.GetValue<string>().ShouldBe("Station \"no/such station\" was not found. Check the id with \"analytics stations\".");
     }
 
     [Fact]
@@ -266,7 +266,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     [Theory]
     [InlineData("/no/such/page", HttpStatusCode.NotFound, "/api/v1 lists all routes")]
     [InlineData("/api/v1/nothing", HttpStatusCode.NotFound, "/api/v1/nothing")]
-    [InlineData("/api/v1/station", HttpStatusCode.BadRequest, "name a station")]
+    [InlineData("/api/v1/station", HttpStatusCode.BadRequest, "A station id is required.")]
     [InlineData("/api/v1/stations?limit=0", HttpStatusCode.BadRequest, "limit: value \"0\": must be a number from 1 to 10000")]
     [InlineData("/api/v1/stations?limit=10001", HttpStatusCode.BadRequest, "10000")]
     [InlineData("/api/v1/batches?limit=many", HttpStatusCode.BadRequest, "\"many\"")]

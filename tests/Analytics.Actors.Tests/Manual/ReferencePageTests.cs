@@ -9,7 +9,6 @@ using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Rendering;
-using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Workshop;
 using Microsoft.Extensions.Logging;
 
