@@ -175,8 +175,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     private async Task<IReadOnlyList<JsonObject>> ReadAllAsync(string what, string query = "") =>
         [.. (await Task.WhenAll(processes.Except(ended).Select(process => ReadAsync(process, what, query))).ConfigureAwait(false)).SelectMany(node => node)];
 
-    // Empty where the node has just ended.
-    private async Task<IReadOnlyList<JsonObject>> ReadAsync(NodeProcess process, string what, string query)
+    // Empty if the node has just exited. An overloaded node responds with 503, so that request is repeated.
+    private async Task<IReadOnlyList<JsonObject>> ReadAsync(NodeProcess process, string what, string query, int attemptsLeft = 10)
     {
         try
         {
@@ -188,10 +188,12 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 _ => [],
             };
         }
-        catch (HttpRequestException)
+        catch (HttpRequestException failure)
         {
             if (await process.EndedWithinAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(false)) return [];
-            throw;
+            if (failure.StatusCode == System.Net.HttpStatusCode.ServiceUnavailable && attemptsLeft > 1)
+                return await ReadAsync(process, what, query, attemptsLeft - 1).ConfigureAwait(false);
+            throw new HttpRequestException($"Cannot read /api/v1/{what} from the demo's node at {process.Address}: {failure.Message}", failure);
         }
     }
 

@@ -152,7 +152,8 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         var node = new CoreNode(Pipeline, new CoreNodeOptions { Shards = 2, OpenStore = open });
         node.Reshard(3).ShouldBeEmpty();
         var refused = await Should.ThrowAsync<StoreRefusedException>(async () => await node.Store.OpenAsync(Group, 2, default));
-        refused.Message.ShouldContain("has 3 shards, but the node is configured for 2");
+        refused.Message.ShouldContain("The node is configured for 2 shards");
+        refused.Message.ShouldContain("has 3 shards");
         refused.Message.ShouldContain("analytics store reshard 2");
         (await ((IStoreAdministration)node.Store).DescribeAsync(default)).Shards.Count.ShouldBe(3);
         node.Reshard(2).ShouldBeEmpty();
