@@ -202,7 +202,7 @@ public sealed class ClusterResponseTests : IDisposable
         using var answer = await node.Http.GetAsync(new Uri(node.Server.Address!, "/api/v1/stations"));
         answer.Headers.GetValues(ClusterRoutes.UnreachableHeader).ShouldBe(["node-2"]);
         (await CommandRun.AtAsync(node, "shards", "--token", ReadToken)).Error.Trim()
-            .ShouldBe("No response from node-2. Their data comes from the database or is missing.", "once, though the verb asks twice");
+            .ShouldBe("No response from node-2. The affected data comes from the database or is missing.", "once, though the verb asks twice");
         var lines = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["stations"]!.AsArray();
         lines.Select(line => ((string)line!["station"]!, (string)line["node"]!, line["stale"] is not null))
             .ShouldBe(ownerOf.Select(pair => (pair.Key, pair.Value, pair.Value == "node-2")));
