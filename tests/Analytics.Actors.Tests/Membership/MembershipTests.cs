@@ -109,7 +109,8 @@ public class MembershipTests
         await members.Database.RegisterAsync(other, default);
         var starting = members.StartAsync("one");
         var one = members["one"];
-        await one.Log.WaitFor("Node other (version 9.0.0) uses cluster protocol 99");
+        await one.Log.WaitFor(
+            "NodeWaits: The node is waiting for a conflict to be resolved before it joins. Node other (version 9.0.0) uses cluster protocol 99");
         starting.IsCompleted.ShouldBeFalse();
         await members.Database.RegisterAsync(other with { State = NodeState.Left }, default);
         await starting;

@@ -362,7 +362,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
         Overwritten = [],
     };
 
-    [GeneratedRegex("^\\| `([a-z_]+)`", RegexOptions.Multiline)]
+    [GeneratedRegex("`((?:data|batch)_[a-z_]+)`")]
     private static partial Regex Named();
 
     [AttributeUsage(AttributeTargets.Method)]
