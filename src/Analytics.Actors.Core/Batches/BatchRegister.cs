@@ -240,7 +240,7 @@ internal sealed class BatchRegister(
 
     // A module's deadline comes after the deadlines of its dependencies.
     private BatchConfiguration BatchSettings(ModuleConfiguration module, string topic) =>
-        settings.Pipeline.Plans.Of(topic).Find(module.Name)?.Batch ?? module.Batch;
+        settings.Pipeline.Plans.OfSource(topic).Find(module.Name)?.Batch ?? module.Batch;
 
     private bool IsHolding(int count) => held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
 

@@ -71,6 +71,16 @@ internal sealed class ConfigurationObject
     public ConfigurationObject Section(string key) =>
         Find(key)?.Section() ?? new ConfigurationObject(default, ConfigurationProblems.Join(Path, key), problems);
 
+    /// <summary>The values of a large table in the file. Unlike <see cref="Entries"/>, it takes linear time and ignores overrides.</summary>
+    public IEnumerable<(string Key, ConfigurationValue Value)> Fields() =>
+        members.Select(member => (member.Key, new ConfigurationValue(member.Value, ConfigurationProblems.Join(Path, member.Key), problems)));
+
+    /// <summary>Adds the keys of an object as defaults for the keys that this section does not have.</summary>
+    public void AddDefaults(JsonElement defaults)
+    {
+        foreach (var member in defaults.EnumerateObject()) members.TryAdd(member.Name, member.Value);
+    }
+
     /// <summary>Refuses a key that has no meaning here.</summary>
     public void Forbid(string key, bool forbidden, string rule)
     {

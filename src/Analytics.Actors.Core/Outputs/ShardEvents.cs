@@ -16,6 +16,9 @@ internal sealed record EventApplied(ShardId Shard, string Station, SourcePartiti
 /// <summary>A tombstone was ignored because its key identifies no station.</summary>
 internal sealed record TombstoneIgnored(ShardId Shard, SourcePartition Source, EventOffset Place) : ShardEvent(Shard);
 
+/// <summary>A record was skipped, because the transform of a declaration selects nothing in it, or because no OCPP view needs it.</summary>
+internal sealed record RecordFiltered(ShardId Shard, string Topic) : ShardEvent(Shard);
+
 /// <summary>A station event was dropped as a duplicate.</summary>
 internal sealed record DuplicateDropped(ShardId Shard, SourcePartition Source, EventOffset Place) : ShardEvent(Shard);
 
@@ -68,7 +71,7 @@ internal sealed record GlobalCached(ShardId Shard, string Topic) : ShardEvent(Sh
 /// <summary>A record of a global topic became part of the inputs of this many stations. Stations that appear later read it from the cache.</summary>
 internal sealed record GlobalApplied(ShardId Shard, string Topic, int Count) : ShardEvent(Shard);
 
-/// <summary>A timer of a station or batch fired. The kind is order-second, incomplete, retry, interval, window, deadline or revision.</summary>
+/// <summary>A timer of a station or batch fired. The kind is order-second, incomplete, retry, interval, window, period, device, deadline or revision.</summary>
 internal sealed record TimerFired(ShardId Shard, string Kind, string Entity) : ShardEvent(Shard);
 
 /// <summary>A manifest opened a batch.</summary>

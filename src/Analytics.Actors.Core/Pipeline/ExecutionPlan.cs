@@ -36,6 +36,7 @@ internal sealed class ExecutionPlans
     private readonly List<ModuleConfiguration> inOrder = [];
     private readonly Dictionary<string, ModuleConfiguration[]> readers;
     private readonly Dictionary<string, ExecutionPlan> byTopic = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ExecutionPlan> bySource = new(StringComparer.Ordinal);
 
     public ExecutionPlans(PipelineConfiguration pipeline)
     {
@@ -55,10 +56,18 @@ internal sealed class ExecutionPlans
 
         foreach (var topic in pipeline.Topics.Values)
             byTopic[topic.Name] = topic.Triggers ? Of(enabled.Where(module => module.IsTriggeredBy(topic.Name))) : ExecutionPlan.None;
+        foreach (var (name, source) in pipeline.Sources) bySource[name] = Of(source.Readers.Select(reader => reader.Name));
     }
 
     /// <summary>Returns the execution plan for a record of the topic.</summary>
     public ExecutionPlan Of(string topic) => byTopic.GetValueOrDefault(topic, ExecutionPlan.None);
+
+    /// <summary>Returns the execution plan for a record of a Kafka topic that all of its readers accept.</summary>
+    public ExecutionPlan OfSource(string source) => bySource.GetValueOrDefault(source) is { IsEmpty: false } plan ? plan : Of(source);
+
+    /// <summary>Builds the execution plan for a record that changes the windows of all these topics.</summary>
+    public ExecutionPlan Of(IEnumerable<string> topics) =>
+        Of(topics.SelectMany(topic => Of(topic).Steps).Where(step => step.IsDirect).Select(step => step.Module));
 
     /// <summary>Builds the execution plan that starts with calls of these modules.</summary>
     public ExecutionPlan Of(IEnumerable<ModuleConfiguration> begun)

@@ -86,6 +86,7 @@ internal static class FieldReader
             ("boolean", FieldType.Boolean), ("list", FieldType.List), ("object", FieldType.Object),
             ("time", FieldType.Time)) ?? FieldType.Any;
         var numbers = ReadNumbers(section);
+        var sampling = SeriesSampling.Read(section, features.HasFlag(FieldFeatures.Numbers));
         if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number) given.Reject("must be a number");
         section.Forbid("indexOf", !features.HasFlag(FieldFeatures.Computed), "this shape does not support computed fields");
         section.Forbid("type", !features.HasFlag(FieldFeatures.Type), "is not allowed here, because the shape determines the type of its series");
@@ -97,7 +98,7 @@ internal static class FieldReader
         if ((from ?? indexOf) is not { } path) return null;
         return new FieldSelection(path, name ?? LastSegment(path))
         {
-            IndexOf = indexOf, Default = given is null ? null : Plain(given.Element), Type = type, Numbers = numbers,
+            IndexOf = indexOf, Default = given is null ? null : Plain(given.Element), Type = type, Numbers = numbers, Sampling = sampling,
         };
     }
 

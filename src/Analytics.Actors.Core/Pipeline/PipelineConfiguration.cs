@@ -33,7 +33,21 @@ internal sealed record PipelineConfiguration
     public IReadOnlyDictionary<string, TopicConfiguration> Spans { get; init; } = new Dictionary<string, TopicConfiguration>();
 
     /// <summary>Returns the configuration of the window with this name, or null if the pipeline has no such window.</summary>
-    public TopicConfiguration? FindWindow(string name) => Topics.GetValueOrDefault(name) ?? Spans.GetValueOrDefault(name);
+    public TopicConfiguration? FindWindow(string name) =>
+        Topics.GetValueOrDefault(name) ?? Spans.GetValueOrDefault(name) ?? DeviceWindows.GetValueOrDefault(name);
+
+    /// <summary>The configurations of the windows in which devices keep their lookup entries and their OCPP state. Modules never see them.</summary>
+    public IReadOnlyDictionary<string, TopicConfiguration> DeviceWindows { get; init; } = new Dictionary<string, TopicConfiguration>();
+
+    /// <summary>The Kafka topics whose readers are derived. See <see cref="TopicConfiguration.IsDerived"/>.</summary>
+    public IReadOnlyDictionary<string, SourceConfiguration> Sources { get; init; } = new Dictionary<string, SourceConfiguration>();
+
+    /// <summary>The settings of all Kafka topics that the pipeline reads or writes, under their Kafka names.</summary>
+    public IEnumerable<TopicConfiguration> KafkaTopics => Topics.Values.Where(topic => !topic.IsDerived).Concat(Sources.Values.Select(source => source.Topic));
+
+    /// <summary>Returns the settings of the Kafka topic with this name, or null if the pipeline does not use it.</summary>
+    public TopicConfiguration? FindKafkaTopic(string name) =>
+        Topics.TryGetValue(name, out var topic) && !topic.IsDerived ? topic : Sources.GetValueOrDefault(name)?.Topic;
 
     /// <summary>All modules by name, in the file's order.</summary>
     public required IReadOnlyDictionary<string, ModuleConfiguration> Modules { get; init; }
@@ -75,7 +89,7 @@ internal sealed record PipelineConfiguration
         get
         {
             var wanted = Modules.Values.Where(module => module.Enabled).SelectMany(module => module.Topics).ToHashSet(StringComparer.Ordinal);
-            return Topics.Values.Where(topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !IsLocalOutput(topic.Name))));
+            return KafkaTopics.Where(topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !IsLocalOutput(topic.Name))));
         }
     }
 }
@@ -191,6 +205,9 @@ internal sealed record FieldSelection(string Source, string Name)
 
     /// <summary>The valid range, sentinel values and scale of the field's numbers. If null, numbers are used unchanged.</summary>
     public NumberRules? Numbers { get; init; }
+
+    /// <summary>For a series of a grid, what a sample means over time. Null if the series has no <c>kind</c>.</summary>
+    public SeriesSampling? Sampling { get; init; }
 }
 
 /// <summary>The rules for scaling and validating a field's numbers. An invalid number is treated as missing.</summary>
@@ -228,6 +245,9 @@ internal sealed record GridConfiguration(
     /// one value per key.
     /// </summary>
     public IReadOnlyList<string> KeyParts { get; init; } = [];
+
+    /// <summary>True if a series has a <c>kind</c>. The grid is then computed from samples.</summary>
+    public bool IsSampled { get; } = KeyedSeries.Concat(RowSeries).Any(series => series.Sampling is not null);
 }
 
 /// <summary>
@@ -266,6 +286,52 @@ internal sealed record StartPosition(StartKind Kind, long TimestampMs = 0, strin
 internal sealed record TopicConfiguration
 {
     public required string Name { get; init; }
+
+    /// <summary>The Kafka topic that the declaration reads. Null if it is the topic of the same name.</summary>
+    public string? Source { get; init; }
+    public string SourceName => Source ?? Name;
+
+    /// <summary>The JMESPath expression that turns a record into items, or null.</summary>
+    public string? Transform { get; init; }
+
+    /// <summary>
+    /// True if the declaration has its own source name, a transform, a lookup or an OCPP view, or shares its source. Its items then travel with
+    /// the name of the declaration.
+    /// </summary>
+    public bool IsDerived { get; init; }
+
+    /// <summary>
+    /// For a declaration, the lookup that finds the station; <see cref="StationPaths"/> then locates the device id. For a device window, the lookup
+    /// whose entry it holds.
+    /// </summary>
+    public LookupConfiguration? Lookup { get; init; }
+
+    public OcppView? Ocpp { get; init; }
+
+    /// <summary>For the OCPP view <c>sessions</c>, whether items contain the <c>idTag</c>, which is personal data.</summary>
+    public bool IncludesIdTag { get; init; }
+
+    /// <summary>For the device window of an OCPP protocol, the declarations that it feeds.</summary>
+    public IReadOnlyList<TopicConfiguration> OcppViews { get; init; } = [];
+
+    /// <summary>True if this configuration is one of the <see cref="PipelineConfiguration.DeviceWindows"/>.</summary>
+    public bool IsDeviceWindow { get; init; }
+
+    /// <summary>True if records of the source open the batches of this topic. Otherwise each station opens its own batches when modules are triggered.</summary>
+    public bool BatchesByRecord => !TriggersOnPeriod && Lookup is null && Ocpp is null && !IsDeviceWindow;
+
+    /// <summary>For a sampled grid, the path of the id by which a new version of a sample replaces the previous one.</summary>
+    public string? IdField { get; init; }
+
+    /// <summary>For a sampled grid, how far a sample may be behind the newest sample of the station.</summary>
+    public long LatenessMs { get; init; } = 24 * 3_600_000;
+
+    /// <summary>For a sampled grid, whether the input includes the period that is still running.</summary>
+    public bool IncludesOpenPeriod { get; init; }
+
+    /// <summary>For a sampled grid, whether modules are triggered only when periods close.</summary>
+    public bool TriggersOnPeriod { get; init; }
+
     public required IReadOnlyList<EnvelopeForm> Envelope { get; init; }
 
     /// <summary>The layers to remove from a value before it is parsed, outermost first.</summary>

@@ -52,11 +52,13 @@ internal static class PipelineReader
         // Output topics come first: a topic of that name has other defaults.
         var modules = ModuleReader.ReadAll(root.Section("modules"));
         var outputs = PipelineRules.OutputTopics(modules);
-        var topics = ReadTopics(root.Section("topics"), outputs, timeZone);
-        var stationTimeZone = ReadStationTimeZone(root, topics);
         var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower)) ?? IdCase.Sensitive;
+        var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase);
+        var topics = ReadTopics(root.Section("topics"), outputs, lookups, timeZone);
+        var stationTimeZone = ReadStationTimeZone(root, topics);
         foreach (var (name, topic) in topics.ToList())
             topics[name] = topic with { IdCase = idCase, TimeZoneField = stationTimeZone?.Topic == name ? stationTimeZone.Member : null };
+        var (sources, deviceWindows) = SourceGrouping.Resolve(topics, lookups, root);
         root.Close();
         if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
@@ -67,20 +69,22 @@ internal static class PipelineReader
             IdCase = idCase,
             CodeTables = codeTables,
             Topics = topics,
+            Sources = sources,
+            DeviceWindows = deviceWindows,
             Modules = resolved,
             Spans = problems.Errors.Count > 0 ? new Dictionary<string, TopicConfiguration>() : PipelineRules.Spans(resolved, topics),
         };
     }
 
     private static OrderedDictionary<string, TopicConfiguration> ReadTopics(
-        ConfigurationObject section, IReadOnlyDictionary<string, string> outputs, LocalClock timeZone)
+        ConfigurationObject section, IReadOnlyDictionary<string, string> outputs, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone)
     {
         var topics = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
         foreach (var name in section.Keys)
         {
             var value = section.Find(name)!;
             if (!TopicReader.IsTopicName(name)) value.Reject($"a topic name must consist of {TopicReader.TopicNameForm}");
-            topics.Add(name, TopicReader.Read(name, section.Section(name), outputs.GetValueOrDefault(name), timeZone));
+            topics.Add(name, TopicReader.Read(name, section.Section(name), outputs.GetValueOrDefault(name), lookups, timeZone));
         }
 
         foreach (var (topic, module) in outputs)

@@ -24,7 +24,7 @@ internal sealed class ReadFields
             _ => null,
         };
         if (data is null) return;
-        var paths = data.Concat(topic.StationPaths).Concat([topic.TimeField, topic.DeviceField, topic.OrderField, topic.TimeZoneField]);
+        var paths = data.Concat(topic.StationPaths).Concat([topic.TimeField, topic.DeviceField, topic.OrderField, topic.TimeZoneField, topic.IdField]);
         names = new SortedSet<string>(paths.OfType<string>().Select(FirstName), StringComparer.OrdinalIgnoreCase);
         positionPrefix = topic.Tariff is { Count: > 0 } tariff ? tariff.Prefix : null;
     }

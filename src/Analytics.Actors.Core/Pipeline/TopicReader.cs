@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Transforms;
 
 namespace Analytics.Actors.Core.Pipeline;
 
@@ -32,14 +33,20 @@ internal static class TopicReader
         HasUploadFormat = true,
     };
 
-    public static TopicConfiguration Read(string name, ConfigurationObject section, string? outputOf, LocalClock pipelineTimeZone)
+    public static TopicConfiguration Read(
+        string name, ConfigurationObject section, string? outputOf, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone)
     {
+        var ocpp = OcppPresets.Read(section);
         var defaults = outputOf is null
             ? new TopicConfiguration { Name = name, Envelope = [new(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] }
             : Output(name, outputOf);
         var scope = section.Find("scope")?.Choice(("station", TopicScope.Station), ("global", TopicScope.Global)) ?? defaults.Scope;
         var isKeyed = ReadKeyed(section, scope, outputOf);
-        var stationPaths = section.Find("station") is { } station ? ReadPaths(station) : defaults.StationPaths;
+        var station = section.Find("station");
+        var (lookup, by) = station?.Kind == JsonValueKind.Object ? LookupReader.ReadReference(station.Section()!, lookups, ocpp is not null) : default;
+        var stationPaths = by is not null ? [by] : station is { Kind: not JsonValueKind.Object } ? ReadPaths(station) : defaults.StationPaths;
+        section.Forbid("station", ocpp is not null && station?.Kind != JsonValueKind.Object,
+            "must be { \"lookup\": NAME, \"by\": \"charger\" } for an OCPP view. Without a lookup, each charger is a station");
         section.Forbid("station", scope == TopicScope.Global, "a global topic has no station id. Remove \"station\" or set \"scope\" to \"station\"");
 
         var modeValue = section.Find("mode");
@@ -80,12 +87,11 @@ internal static class TopicReader
 
         var ownTimeZone = PipelineReader.ReadTimeZone(section);
         var timeZone = ownTimeZone ?? pipelineTimeZone;
-        var topic = defaults with
+        var topic = ReadSource(section, defaults, timeZone) with
         {
             Envelope = section.Find("envelope") is { } envelope ? ReadEnvelope(envelope) : defaults.Envelope,
-            Unwrap = Wrappings.Read(section),
-            Registry = section.Find("schemaRegistry")?.Choice(
-                ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None)) ?? defaults.Registry,
+            Ocpp = ocpp,
+            Lookup = lookup,
             StationPaths = stationPaths,
             Scope = scope,
             Keyed = isKeyed,
@@ -109,12 +115,12 @@ internal static class TopicReader
             Fields = FieldReader.ReadSelected(section, shape.Kind),
             Absent = section.Find("absent")?.Choice(("omit", AbsentFields.Omit), ("null", AbsentFields.Null)) ?? defaults.Absent,
             TtlMs = section.Find("ttl")?.Duration(),
-            // Global data concerns every station at once; it calls modules only where somebody asks for that.
-            Triggers = section.Find("triggers")?.Flag() ?? scope != TopicScope.Global,
-            Start = ReadStart(section, timeZone),
-            OutOfRange = ReadOutOfRange(section, timeZone),
             External = section.Find("external")?.Flag() ?? false,
         };
+        topic = ReadSampling(section, topic);
+        if (ocpp is not null) topic = OcppPresets.Complete(topic, section);
+        // A transform returns an item or a list of items.
+        if (topic.Transform is not null && !section.Has("envelope")) topic = topic with { Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)] };
         if (topic.Tariff is { Count: 0 } && topic.Fields.Count == 0)
             section.ReportMissing("fields", "is required for a tariff without numbered fields");
         section.Forbid("external", outputOf is null, "applies only to a module's output topic that other producers also write to");
@@ -127,6 +133,61 @@ internal static class TopicReader
             "applies only to the shapes \"fields\", \"devices\" and \"tariff\". The shapes \"columns\" and \"aligned\" use the field's \"default\"");
         section.Close();
         return topic;
+    }
+
+    /// <summary>Reads the keys that select and decode the records of a declaration or a lookup.</summary>
+    public static TopicConfiguration ReadSource(ConfigurationObject section, TopicConfiguration defaults, LocalClock timeZone)
+    {
+        var source = section.Find("source")?.Text("the name of a Kafka topic");
+        section.Forbid("source", source is not null && !IsTopicName(source), $"must be {TopicNameForm}");
+        return defaults with
+        {
+            Source = source,
+            Transform = ReadTransform(section.Find("transform")),
+            Unwrap = Wrappings.Read(section),
+            Registry = section.Find("schemaRegistry")?.Choice(
+                ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None)) ?? defaults.Registry,
+            Start = ReadStart(section, defaults.Start.Kind, timeZone),
+            OutOfRange = ReadOutOfRange(section, timeZone),
+        };
+    }
+
+    private static string? ReadTransform(ConfigurationValue? value)
+    {
+        if (value?.Text("a JMESPath expression", Transform.LengthMax) is not { } text) return null;
+        try
+        {
+            _ = new Transform(text);
+        }
+        catch (TransformException invalid)
+        {
+            value.Reject($"must be a JMESPath expression: {invalid.Message}");
+        }
+
+        return text;
+    }
+
+    private static TopicConfiguration ReadSampling(ConfigurationObject section, TopicConfiguration topic)
+    {
+        const string NeedsKind = "applies only to a grid with a series that has a \"kind\"";
+        var isSampled = topic.Grid is { IsSampled: true };
+        foreach (var key in (string[])["id", "lateness", "openPeriod"]) section.Forbid(key, !isSampled, NeedsKind);
+        section.Forbid("mode", isSampled && topic.Mode != UpdateMode.Merge, "must be \"merge\" if a series has a \"kind\"");
+        section.Forbid("align", isSampled && topic.Align != GridAlignment.Period, "must be \"period\" if a series has a \"kind\"");
+        section.Forbid("scope", isSampled && topic.Scope == TopicScope.Global, "must be \"station\" if a series has a \"kind\"");
+
+        var triggers = section.Find("triggers");
+        var onPeriod = triggers is null ? isSampled : triggers.TryString(out var text) && text == "period";
+        section.Forbid("triggers", onPeriod && !isSampled, $"\"period\" {NeedsKind}");
+        return topic with
+        {
+            IdField = section.Find("id") is { } id ? FieldReader.Path(id) : null,
+            LatenessMs = section.Find("lateness")?.Duration(zeroAllowed: true) ?? topic.LatenessMs,
+            IncludesOpenPeriod = section.Find("openPeriod")?.Flag() ?? false,
+            TriggersOnPeriod = onPeriod,
+            // A global record concerns every station at once, so it triggers modules only on request.
+            Triggers = onPeriod || (triggers?.Flag() ?? topic.Scope != TopicScope.Global),
+        };
     }
 
     // The word "station" says by what, as people write it.
@@ -218,8 +279,8 @@ internal static class TopicReader
         return member;
     }
 
-    private static StartPosition ReadStart(ConfigurationObject section, LocalClock timeZone) =>
-        ReadPosition(section, "start", StartKind.Latest, StartKind.Stop, timeZone,
+    private static StartPosition ReadStart(ConfigurationObject section, StartKind usual, LocalClock timeZone) =>
+        ReadPosition(section, "start", usual, StartKind.Stop, timeZone,
             "must be \"latest\", \"earliest\", \"timestamp:TIME\" (TIME such as 2025-11-04T00:00:00+08:00) or \"group:NAME\"");
 
     private static StartPosition ReadOutOfRange(ConfigurationObject section, LocalClock timeZone) =>

@@ -16,6 +16,7 @@ internal static class EventMessages
             Topic = record.Topic, Incarnation = record.Incarnation, Partition = record.Partition, Offset = record.Offset,
             TimestampMs = record.TimestampMs, PreviousOffset = record.PreviousOffset, Origin = record.Origin, Global = record.Global,
             Replay = record.Replay, Rules = record.Rules, TraceParent = record.TraceParent ?? "", Reprocessed = record.IsReprocessed,
+            FromDevice = record.IsFromDevice,
         };
         message.Batches.AddRange(from.Batches.MemoryOf(record.Batches).ToArray());
         foreach (ref readonly var part in from.Events.Of(record.Events))
@@ -30,6 +31,7 @@ internal static class EventMessages
             foreach (ref readonly var item in from.Items.Of(part.Items)) added.Items.Add(ByteString.CopyFrom(item.Span));
             foreach (var index in from.ItemIndexes.Of(part.ItemIndexes)) added.ItemIndexes.Add(index);
             added.Batches.AddRange(from.Batches.MemoryOf(part.Batches).ToArray());
+            if (part.ItemTopics is { } topics) added.ItemTopics.AddRange(topics);
             message.Parts.Add(added);
         }
 
@@ -52,7 +54,7 @@ internal static class EventMessages
             {
                 Station = System.Text.Encoding.UTF8.GetBytes(part.Station), Index = part.Index, Ordinal = part.Ordinal, Removes = part.Removes,
                 OfKey = part.OfKey, Rejected = part.Rejected, Items = to.Items.Since(firstItem), ItemIndexes = to.ItemIndexes.Since(firstIndex),
-                Batches = to.Batches.Since(firstOwn),
+                Batches = to.Batches.Since(firstOwn), ItemTopics = part.ItemTopics.Count == 0 ? null : [.. part.ItemTopics],
             });
         }
 
@@ -61,7 +63,7 @@ internal static class EventMessages
             Topic = message.Topic, Incarnation = message.Incarnation, Partition = message.Partition, Offset = message.Offset,
             TimestampMs = message.TimestampMs, PreviousOffset = message.PreviousOffset, Origin = message.Origin, Global = message.Global,
             Replay = message.Replay, Rules = message.Rules, TraceParent = message.TraceParent.Length > 0 ? message.TraceParent : null,
-            Events = to.Events.Since(firstPart), Batches = batches, IsReprocessed = message.Reprocessed,
+            Events = to.Events.Since(firstPart), Batches = batches, IsReprocessed = message.Reprocessed, IsFromDevice = message.FromDevice,
         });
     }
 }

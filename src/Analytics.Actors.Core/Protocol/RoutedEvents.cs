@@ -28,6 +28,9 @@ internal sealed class RoutedEvents
         /// <summary>The shard that forwarded the record had read it before an operator set its position back.</summary>
         public bool IsReprocessed;
 
+        /// <summary>A device has forwarded the events to its station.</summary>
+        public bool IsFromDevice;
+
         /// <summary>The record's station events, and the batches that it opened for all of its stations.</summary>
         public RowRange Events, Batches;
     }
@@ -46,6 +49,9 @@ internal sealed class RoutedEvents
 
         /// <summary>The record's key alone names the station.</summary>
         public bool OfKey;
+
+        /// <summary>The declaration or device window of each item. Null unless the source has derived readers.</summary>
+        public string[]? ItemTopics;
 
         /// <summary>Its items, their indexes where they do not count on from <see cref="Index"/>, and its own batches.</summary>
         public RowRange Items, ItemIndexes, Batches;

@@ -18,6 +18,9 @@ internal enum RejectedForm
 
     /// <summary>One element of a list inside an item. The rest of the item was applied.</summary>
     Element = 3,
+
+    /// <summary>A record that a transform or an OCPP view does not need. It is counted, and does not become a dead letter.</summary>
+    Filtered = 4,
 }
 
 /// <summary>

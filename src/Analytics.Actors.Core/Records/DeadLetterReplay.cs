@@ -24,7 +24,7 @@ internal static class DeadLetterReplay
             return string.Create(CultureInfo.InvariantCulture,
                 $"The dead letter contains only {letter.Bytes.Length} of the record's {letter.Length} bytes. Resend the record from the producer "
                 + $"({letter.Source} offset {letter.Offset}).");
-        if (!pipeline.Topics.TryGetValue(letter.Source.Topic, out var topic))
+        if ((pipeline.FindWindow(letter.Source.Topic) ?? pipeline.FindKafkaTopic(letter.Source.Topic)) is not { } topic)
             return $"Topic {letter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
         if (letter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid })
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "

@@ -15,6 +15,9 @@ internal readonly record struct LogRecord(
     /// <summary>Set if the host has replaced the value, or has failed to decode it.</summary>
     public EncodedValue? Encoded { get; init; }
 
+    /// <summary>The record's headers with their values as text. Null if it has none, or if no transform of its topic reads headers.</summary>
+    public IReadOnlyList<KeyValuePair<string, string?>>? Headers { get; init; }
+
     /// <summary>The bytes that the log holds. They identify the record after a restart.</summary>
     public ReadOnlyMemory<byte> ValueInLog => Encoded?.InLog ?? Value;
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
@@ -43,6 +44,21 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
                 if (after.OutputOf is not null && DescribeSource(before, from) != DescribeSource(after, to))
                     changes.Add(new($"topic {name}", "delivery of results to modules", DescribeSource(after, to)));
             }
+        }
+
+        foreach (var window in from.DeviceWindows.Values.Concat(to.DeviceWindows.Values).Where(window => window.Lookup is not null).DistinctBy(w => w.Name))
+        {
+            var (before, after) = (SectionDiff.Section(old, "lookups", window.Lookup!.Name), SectionDiff.Section(given, "lookups", window.Lookup.Name));
+            var (isAdded, isRemoved) = (before.ValueKind == JsonValueKind.Undefined, after.ValueKind == JsonValueKind.Undefined);
+            if (!isAdded && !isRemoved && JsonElement.DeepEquals(before, after)) continue;
+            changes.Add(new($"lookup {window.Lookup.Name}", isAdded ? "added" : isRemoved ? "removed" : "changed",
+                "applies to new records, and to the items that devices hold"));
+        }
+
+        foreach (var topic in to.KafkaTopics.Where(topic => from.FindKafkaTopic(topic.Name) is { } before && before.Keyed != topic.Keyed))
+        {
+            if (!refused.Exists(change => change.Effect == RoutingRules.KeyedChangeAdvice))
+                refused.Add(new($"topic {topic.Name}", "keyed", RoutingRules.KeyedChangeAdvice));
         }
 
         foreach (var name in from.Modules.Keys.Union(to.Modules.Keys))
@@ -91,12 +107,19 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         if (DescribeFormat(before) != DescribeFormat(after) || before.Registry != after.Registry)
             changes.Add(new(what, written.Of("envelope", "station", "unwrap", "schemaRegistry"),
                 "the new record format takes effect at a specific offset in each partition"));
+        if ((before.SourceName, before.Transform, before.Ocpp, before.Lookup?.Name) != (after.SourceName, after.Transform, after.Ocpp, after.Lookup?.Name))
+            changes.Add(new(what, written.Of("source", "transform", "ocpp", "station"), "takes effect at a specific offset in each partition"));
+        if ((before.IdField, before.LatenessMs, before.IncludesOpenPeriod, before.TriggersOnPeriod, before.IncludesIdTag)
+            != (after.IdField, after.LatenessMs, after.IncludesOpenPeriod, after.TriggersOnPeriod, after.IncludesIdTag))
+            changes.Add(new(what, written.Of("id", "lateness", "openPeriod", "triggers", "idTag"), "applies to new records"));
         if (before.TimeField != after.TimeField || before.AheadMaxMs != after.AheadMaxMs)
             changes.Add(new(what, written.Of("time", "maxAhead"), "applies to new records"));
-        var isOtherShape = before.Mode != after.Mode || before.Shape != after.Shape || before.DeviceField != after.DeviceField;
+        var isOtherShape = before.Mode != after.Mode || before.Shape != after.Shape || before.DeviceField != after.DeviceField
+            || before.Grid?.IsSampled != after.Grid?.IsSampled;
         if (isOtherShape)
             changes.Add(new(what, written.Of("mode", "shape", "device"),
-                KindOf(before) == KindOf(after) ? "windows keep the data that is still compatible" : "windows are cleared, because their type changes"));
+                KindOf(before) == KindOf(after) && before.Grid?.IsSampled == after.Grid?.IsSampled
+                    ? "windows keep the data that is still compatible" : "windows are cleared, because their type changes"));
         if (before.Window != after.Window)
             changes.Add(new(what, written.Of("window"),
                 after.Window > before.Window ? "windows keep their data and grow" : "windows are truncated to the newest entries"));

@@ -17,18 +17,20 @@ internal sealed class TopicBatches
     private readonly ShardSettings settings;
     private readonly LocalClock clock;
 
-    public TopicBatches(TopicConfiguration topic, ShardSettings settings)
+    /// <param name="topics">The declarations that receive items of the same record. The first one with a window batch provides the event time.</param>
+    public TopicBatches(IReadOnlyList<TopicConfiguration> topics, ShardSettings settings)
     {
-        (this.settings, clock) = (settings, topic.TimeZone ?? settings.Pipeline.TimeZone);
-        var modules = ModulesOf(topic, settings.Pipeline).ToList();
+        var topic = topics.FirstOrDefault(topic => ModulesOf(topic, settings.Pipeline).Any(module => module.Batch.Kind == BatchKind.Window));
+        (this.settings, clock) = (settings, topic?.TimeZone ?? settings.Pipeline.TimeZone);
+        var modules = topics.SelectMany(topic => ModulesOf(topic, settings.Pipeline)).DistinctBy(module => module.Name).ToList();
         byRecord = modules.Where(module => module.Batch.Kind == BatchKind.Record).ToList();
         byWindow = modules.Where(module => module.Batch.Kind == BatchKind.Window).ToList();
-        time = topic.TimeField is null || byWindow.Count == 0 ? null : new FieldLocator([topic.TimeField]);
+        time = topic?.TimeField is null ? null : new FieldLocator([topic.TimeField]);
     }
 
     /// <summary>The modules for which records of a topic are gathered: those of its wave.</summary>
     public static IEnumerable<ModuleConfiguration> ModulesOf(TopicConfiguration topic, PipelineConfiguration pipeline) =>
-        topic.Scope == TopicScope.Station
+        topic is { Scope: TopicScope.Station, BatchesByRecord: true }
         ? pipeline.Plans.Of(topic.Name).Steps.Select(member => member.Module).Where(module => module.Batch.Kind != BatchKind.None)
         : [];
 

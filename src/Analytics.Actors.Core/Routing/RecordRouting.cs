@@ -41,7 +41,12 @@ internal sealed class RecordRouting
     private readonly ShardSettings settings;
     private readonly string replayTopic;
     private readonly Dictionary<string, Routes> routes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SourceSplitter> splitters = new(StringComparer.Ordinal);
+    private readonly Dictionary<(SourceSplitter Source, ulong Readers), TopicBatches> sourceBatches = [];
     private readonly SplitRecord split = new();
+
+    // Set while a record of a source with derived readers is routed.
+    private SourceSplitter? splitter;
 
     // The sort key of each station event: its shard in the high 32 bits, and its position in the record in the low 32 bits.
     private readonly RowList<long> order = new();
@@ -50,7 +55,9 @@ internal sealed class RecordRouting
     {
         this.settings = settings;
         replayTopic = settings.ReplayTopic;
-        foreach (var topic in settings.Pipeline.Topics.Values) routes[topic.Name] = new Routes(topic, new TopicBatches(topic, settings), FastReaderOf(topic));
+        foreach (var topic in settings.Pipeline.Topics.Values.Where(topic => !topic.IsDerived))
+            routes[topic.Name] = new Routes(topic, new TopicBatches([topic], settings), FastReaderOf(topic));
+        foreach (var (name, source) in settings.Pipeline.Sources) splitters[name] = new SourceSplitter(source, settings.RecordBytesMax);
     }
 
     public int ShardCount => settings.ShardCount;
@@ -72,6 +79,7 @@ internal sealed class RecordRouting
     public void Route(in LogRecord record, int incarnation, RoutedRecord into)
     {
         var source = new Source(record, incarnation, null);
+        splitter = null;
         if (settings.Skipped.Find(record, incarnation) is { } skipped)
         {
             RouteRejected(source with { DeadLetterShard = settings.DeadLetterOwnerOf(skipped.Shard) }, skipped.Reason, RejectedForm.Record, into);
@@ -86,6 +94,7 @@ internal sealed class RecordRouting
         catch (Exception cause)
         {
             if (!RecordFault.IsDeterministic(cause)) throw new RecordFailedException(new RecordAddress(record.Partition, record.Offset), cause);
+            splitter = null;
             into.Events.Truncate(parts);
             into.Manifests.RemoveRange(manifests, into.Manifests.Count - manifests);
             RouteRejected(source, RecordFault.Of("split the record", cause), RejectedForm.Record, into);
@@ -99,6 +108,11 @@ internal sealed class RecordRouting
         if (record.Partition.Topic == replayTopic)
         {
             RouteReplay(ref source, into);
+        }
+        else if (splitters.Count > 0 && splitters.TryGetValue(record.Partition.Topic, out splitter))
+        {
+            splitter.Split(record, split);
+            RouteDerived(source, into);
         }
         else if (record.Encoded?.Failure is { } undecodable)
         {
@@ -156,6 +170,7 @@ internal sealed class RecordRouting
         var from = replayed.From;
         var value = replayed.Value.Memory;
         source = new Source(source.Record with { TimestampMs = replayed.TimestampMs, Value = value }, source.Incarnation, from);
+        if (TryReplayDerived(source, replayed.Station, into)) return;
         if (source.Record.Encoded?.Failure is { } undecodable)
         {
             RouteRejected(source, undecodable, RejectedForm.Record, into);
@@ -185,6 +200,33 @@ internal sealed class RecordRouting
         RouteSplit(source, topic, into);
     }
 
+    // The dead letter of a derived reader names that reader. If it names the Kafka topic instead, no reader has seen the record.
+    private bool TryReplayDerived(in Source source, string station, RoutedRecord into)
+    {
+        var (from, pipeline) = (source.Replay!, settings.Pipeline);
+        var topic = pipeline.FindWindow(from.Topic) is { IsDerived: true } derived ? derived : null;
+        if (!splitters.TryGetValue(topic?.SourceName ?? from.Topic, out splitter)) return false;
+        var reader = pipeline.Sources[topic?.SourceName ?? from.Topic].Readers.FirstOrDefault(reader => reader.Name == from.Topic || reader.OcppViews.Contains(topic));
+        if (from.Item && topic is not null) splitter.SplitItem(topic, source.Record.Value, station, split);
+        else splitter.Split(RecordDocument.FromDeadLetter(source.Record), split, reader);
+        RouteDerived(source, into);
+        return true;
+    }
+
+    private void RouteDerived(in Source source, RoutedRecord into)
+    {
+        if (split.IsGlobal && split.Events.Count > 0)
+        {
+            RouteGlobal(source, into.Events);
+            return;
+        }
+
+        var readers = (splitter!, splitter!.ReadersWithItems);
+        if (!sourceBatches.TryGetValue(readers, out var batches))
+            sourceBatches.Add(readers, batches = new TopicBatches([.. splitter.ReadersOf(splitter.ReadersWithItems)], settings));
+        RouteStations(source, batches, into);
+    }
+
     private ReplayedRecord? ReadReplay(in LogRecord record, out string wrong)
     {
         wrong = "";
@@ -204,7 +246,7 @@ internal sealed class RecordRouting
     {
         if (split.IsRemoval) RouteRemoval(source, topic.Topic, into.Events);
         else if (split.IsGlobal && split.Events.Count > 0) RouteGlobal(source, into.Events);
-        else RouteStations(source, topic, into);
+        else RouteStations(source, topic.Batches, into);
     }
 
     private void RouteUnknown(in Source source, RejectedForm form, RoutedRecord into) =>
@@ -265,12 +307,12 @@ internal sealed class RecordRouting
         }
     }
 
-    private void RouteStations(in Source source, Routes? topic, RoutedRecord into)
+    private void RouteStations(in Source source, TopicBatches? topic, RoutedRecord into)
     {
         if (split.Events.Count == 0 && split.Rejected.Count == 0) return;
         order.Clear();
         var firstPart = into.Events.Events.Count;
-        var batches = split.Events.Count > 0 ? topic?.Batches.Begin(source.Record, source.Incarnation, into) : null;
+        var batches = split.Events.Count > 0 ? topic?.Begin(source.Record, source.Incarnation, into) : null;
 
         // Station events and rejections are both ordered by index. Merging them gives each shard ascending event offsets.
         var rejections = split.Rejected;
@@ -349,6 +391,10 @@ internal sealed class RecordRouting
         foreach (ref readonly var item in split.ItemsOf(part)) into.Items.Add(item);
         foreach (var index in split.ItemIndexesOf(part)) into.ItemIndexes.Add(index);
         (added.Items, added.ItemIndexes) = (into.Items.Since(firstItem), into.ItemIndexes.Since(firstIndex));
+        if (splitter is null) return ref added;
+        var indexes = split.ItemIndexesOf(part);
+        added.ItemTopics = new string[part.ItemCount];
+        for (var item = 0; item < part.ItemCount; item++) added.ItemTopics[item] = splitter.TopicAt(indexes.IsEmpty ? part.Index + item : indexes[item]);
         return ref added;
     }
 
@@ -360,6 +406,7 @@ internal sealed class RecordRouting
         var kept = rejected.Bytes.Length <= DeadLetter.KeptBytesMax ? rejected.Bytes : rejected.Bytes[..DeadLetter.KeptBytesMax];
         ref var part = ref into.Events.Add();
         (part.Station, part.Index) = (rejected.Station, rejected.Index);
+        if (splitter is not null) part.ItemTopics = [splitter.TopicAt(rejected.Index)];
         part.Rejected = new RejectedPart
         {
             Code = rejected.Reason.Code,

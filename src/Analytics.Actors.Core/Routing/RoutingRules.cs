@@ -13,15 +13,20 @@ internal static class RoutingRules
     public static IReadOnlyList<RoutingRule> Of(PipelineConfiguration pipeline, int maxRecordBytes)
     {
         List<RoutingRule> rules = [SizeLimit(maxRecordBytes)];
-        foreach (var topic in pipeline.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        foreach (var topic in pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values).OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             var envelope = string.Join(" or ", topic.Envelope.Select(form => form.Member is null ? form.Kind.ToString() : $"{form.Kind} {form.Member}"));
             // Where nothing is unwrapped the text is that of earlier releases, whose stores have pinned it.
             var unwrap = topic.Unwrap.Count == 0 ? "" : $"; unwrap {string.Join(", ", topic.Unwrap.Select(Wrappings.NameOf))}";
             var idCase = topic.IdCase == IdCase.Sensitive ? "" : $"; ids {topic.IdCase}";
             var registry = topic.Registry == RegistryUse.Both ? "" : $"; registry {topic.Registry}";
+            // The order of a source's readers determines the indexes of their items.
+            var derived = !pipeline.Sources.TryGetValue(topic.SourceName, out var source) ? ""
+                : $"; source {topic.SourceName} of {string.Join(", ", source.Readers.Select(reader => reader.Name))}; transform {topic.Transform}; "
+                    + $"ocpp {topic.Ocpp}; lookup {topic.Lookup?.Name}; keyed {source.Topic.Keyed}; registry {source.Topic.Registry}";
             rules.Add(new($"topic {topic.Name}",
-                $"envelope {envelope}; station {string.Join(" or ", topic.StationPaths)}; scope {topic.Scope}; keyed {topic.Keyed}{unwrap}{idCase}{registry}"));
+                $"envelope {envelope}; station {string.Join(" or ", topic.StationPaths)}; scope {topic.Scope}; keyed {topic.Keyed}{unwrap}{idCase}{registry}"
+                + derived));
         }
 
         foreach (var module in pipeline.Modules.Values.OrderBy(module => module.Name, StringComparer.Ordinal))
@@ -52,7 +57,7 @@ internal static class RoutingRules
     /// Who reads each source topic. It stays pinned too, also where a topic was away for a while: one that all shards read
     /// has other marks than one that each reads a part of, so that records would be lost or doubled.
     /// </summary>
-    public static IEnumerable<RoutingRule> Readers(PipelineConfiguration pipeline) => pipeline.Topics.Values
+    public static IEnumerable<RoutingRule> Readers(PipelineConfiguration pipeline) => pipeline.KafkaTopics
         .OrderBy(topic => topic.Name, StringComparer.Ordinal)
         .Select(topic => new RoutingRule(Reading + topic.Name, topic.Keyed ? ByShards : ByAll));
 

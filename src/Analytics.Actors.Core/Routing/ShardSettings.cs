@@ -116,13 +116,13 @@ internal sealed record ShardSettings
     public string ReplayTopic => $"{Group}.replays";
 
     /// <summary>The source topics keyed by station.</summary>
-    public IEnumerable<TopicConfiguration> KeyedTopics => Pipeline.Topics.Values.Where(topic => topic.Keyed);
+    public IEnumerable<TopicConfiguration> KeyedTopics => Pipeline.KafkaTopics.Where(topic => topic.Keyed);
 
     /// <summary>How far a time of this topic may be ahead of the clock, ms.</summary>
     public long AheadMaxMsOf(string topic) =>
-        Pipeline.Topics.TryGetValue(topic, out var declared) && declared.AheadMaxMs is { } own ? own : TimestampAheadMaxMs;
+        Pipeline.FindKafkaTopic(topic)?.AheadMaxMs ?? TimestampAheadMaxMs;
 
-    public bool IsKeyed(string topic) => Pipeline.Topics.TryGetValue(topic, out var declared) && declared.Keyed;
+    public bool IsKeyed(string topic) => Pipeline.FindKafkaTopic(topic) is { Keyed: true };
 
     /// <summary>The one shard that reads a source partition; null: all do.</summary>
     public ShardId? ReaderOf(TopicPartition source) => IsKeyed(source.Topic) ? new ShardId(source.Partition) : null;

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Core.Shards;
 /// <summary>Deduplicates station events and applies them to the shard's stations and global windows.</summary>
 internal sealed class EventDispatcher(
     ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, ShardStations stations, GlobalWindows globals, WindowContexts windowContexts,
-    Deduplicator repeats, PartitionCursors logs, RecordCursor cursor)
+    DerivedItems derived, Deduplicator repeats, PartitionCursors logs, RecordCursor cursor)
 {
     // The topics by name, each with its count of applied events, and the most recently used topic.
     private readonly Dictionary<string, AppliedTopic> topics =
@@ -29,7 +29,8 @@ internal sealed class EventDispatcher(
 
     /// <summary>The number of station events applied since the takeover, by topic.</summary>
     public IReadOnlyDictionary<string, long> AppliedByTopic =>
-        topics.Values.Where(topic => topic.Count > 0).ToDictionary(topic => topic.Configuration.Name, topic => topic.Count, StringComparer.Ordinal);
+        topics.Values.Select(topic => (topic.Configuration.Name, Count: topic.Count + derived.Applied.GetValueOrDefault(topic.Configuration.Name)))
+            .Where(topic => topic.Count > 0).ToDictionary(StringComparer.Ordinal);
 
     public AppliedTopic? TopicOf(string name)
     {
@@ -80,7 +81,8 @@ internal sealed class EventDispatcher(
     {
         var partition = log.Partition;
         var source = new SourcePartition(partition.Topic, log.Incarnation, partition.Partition);
-        if (!settings.IsKeyed(partition.Topic) || TopicBatches.ModulesOf(topics[partition.Topic].Configuration, settings.Pipeline).Any())
+        if (!settings.IsKeyed(partition.Topic) || settings.Pipeline.Sources.ContainsKey(partition.Topic)
+            || TopicBatches.ModulesOf(topics[partition.Topic].Configuration, settings.Pipeline).Any())
             return new PlainSource(source, null, null) { AheadMaxMs = 0 };
         var topic = topics[partition.Topic];
         return new PlainSource(source, topic, windowContexts.Of(topic.Configuration)) { AheadMaxMs = settings.AheadMaxMsOf(partition.Topic) };
@@ -102,7 +104,7 @@ internal sealed class EventDispatcher(
         {
             ref readonly var part = ref routed.Events[record.Events.First + index];
             var place = new EventOffset(record.Offset, part.Index, part.Ordinal);
-            if (!repeats.IsNew(mark, source, place) || isTakenBack) continue;
+            if (!(record.IsFromDevice || repeats.IsNew(mark, source, place)) || isTakenBack) continue;
             if (!repeats.IsNewOutput(originMark, new EventOffset(origin.Sequence, part.Index, part.Ordinal))) continue;
             var arrived = new StationEvent(
                 source, place, timeMs, routed.Items.MemoryOf(part.Items), BatchesOf(routed, record, part), routed.ItemIndexes.MemoryOf(part.ItemIndexes),
@@ -120,12 +122,18 @@ internal sealed class EventDispatcher(
         if (part.Rejected is { } rejected)
         {
             var form = rejected.Form > 0 ? (RejectedForm)rejected.Form : part.Index > 0 ? RejectedForm.Item : RejectedForm.Record;
-            var letter = arrived.ToDeadLetter(0, form, IdOf(part), new Rejection(rejected.Code, rejected.Detail), rejected.Bytes.Memory, nowMs);
+            if (form == RejectedForm.Filtered)
+            {
+                outputs.Raise(new RecordFiltered(outputs.Shard, part.ItemTopics![0]));
+                return;
+            }
+
+            var letter = LetterOf(part, arrived, 0, form, new Rejection(rejected.Code, rejected.Detail), rejected.Bytes.Memory, nowMs);
             outputs.Reject(letter with { Length = rejected.Length, Checksum = rejected.Checksum });
             return;
         }
 
-        if (part.Removes)
+        if (part.Removes || (record.Global && arrived.Items.Span is [{ IsEmpty: true }]))
         {
             Remove(record, part, station, arrived, mark, nowMs);
             return;
@@ -145,10 +153,19 @@ internal sealed class EventDispatcher(
             return;
         }
 
-        var name = record.Replay?.Topic ?? record.Topic;
+        var name = TopicNameOf(record, part);
         if (arrived.TimestampMs != record.TimestampMs && OpensAhead(arrived.Batches.Span, name, nowMs))
         {
             RejectAll(record, part, arrived, RecordTimestamp.Ahead(record.TimestampMs, nowMs), nowMs);
+            return;
+        }
+
+        if (part.ItemTopics is { } itemTopics && !record.Global)
+        {
+            if (!record.IsFromDevice) Note(null, station!.Id, arrived, mark);
+            stations.Residents.Use(station!, nowMs);
+            derived.Deliver(station!, arrived, itemTopics, record.IsFromDevice, nowMs);
+            stations.Track(station!);
             return;
         }
 
@@ -175,7 +192,6 @@ internal sealed class EventDispatcher(
         if (!station.IsCounted)
         {
             stations.Include(station);
-            outputs.Raise(new StationAppeared(outputs.Shard, station.Id));
             var doubts = new WindowWarnings { IdOfKey = Convert.ToByte(arrived.IsOfKey), IdAsFraction = Convert.ToByte(StationIds.MayBeNumber(station.Id)) };
             if (doubts != default) outputs.Raise(new WarningsRaised(outputs.Shard, station.Id, applied.Configuration.Name, doubts));
         }
@@ -222,7 +238,7 @@ internal sealed class EventDispatcher(
         }
 
         // There is nothing to delete if the topic was removed or its scope has changed.
-        if (TopicOf(record.Replay?.Topic ?? record.Topic) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global) return;
+        if (TopicOf(TopicNameOf(record, part)) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global) return;
         Note(applied, IdOf(part), arrived, mark, isRemoval: true);
         if (record.Global)
         {
@@ -239,15 +255,24 @@ internal sealed class EventDispatcher(
     private void RejectAll(in RoutedEvents.Record record, in RoutedEvents.Event part, in StationEvent arrived, Rejection reason, long nowMs)
     {
         var form = record.Global ? RejectedForm.Record : RejectedForm.Item;
-        for (var item = 0; item < arrived.Items.Length; item++) outputs.Reject(
-            arrived.ToDeadLetter(item, form, IdOf(part), reason, arrived.Items.Span[item], nowMs));
+        for (var item = 0; item < arrived.Items.Length; item++) outputs.Reject(LetterOf(part, arrived, item, form, reason, arrived.Items.Span[item], nowMs));
         if (!record.Global) Station.ReportNoResult(outcomes, IdOf(part), arrived, reason.ToString(), nowMs);
     }
 
-    private void Note(AppliedTopic applied, string station, in StationEvent arrived, DedupOffsets.DedupOffset mark, bool isRemoval = false)
+    // The dead letter of a derived declaration names the declaration instead of its source.
+    private static DeadLetter LetterOf(
+        in RoutedEvents.Event part, in StationEvent arrived, int item, RejectedForm form, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs)
+    {
+        var letter = arrived.ToDeadLetter(item, form, IdOf(part), reason, bytes, nowMs);
+        return part.ItemTopics is { } topics ? letter with { Source = letter.Source with { Topic = topics[item] } } : letter;
+    }
+
+    private static string TopicNameOf(in RoutedEvents.Record record, in RoutedEvents.Event part) => part.ItemTopics?[0] ?? record.Replay?.Topic ?? record.Topic;
+
+    private void Note(AppliedTopic? applied, string station, in StationEvent arrived, DedupOffsets.DedupOffset mark, bool isRemoval = false)
     {
         mark.Applied(arrived.Place);
-        applied.Count++;
+        applied?.Count += 1;
         if (settings.DetailedEvents) outputs.Raise(new EventApplied(outputs.Shard, station, arrived.Source, arrived.Place, isRemoval));
     }
 

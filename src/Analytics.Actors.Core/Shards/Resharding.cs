@@ -138,9 +138,11 @@ internal sealed class Resharding
         switch (row.Kind)
         {
             case EntityKind.Station:
-                return new MovedEntity(row.Kind, row.Key, ShardOf(row.Key), MoveCalls(row, from));
+                // The row of a device holds only a timer.
+                var isStation = pipeline.DeviceWindows.Count == 0 || StationRows.IsPaused(row);
+                return new MovedEntity(row.Kind, row.Key, ShardOf(row.Key, isStation), MoveCalls(row, from));
             case EntityKind.Window:
-                return new MovedEntity(row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key)), null);
+                return new MovedEntity(row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), !StationRows.IsDeviceRow(pipeline, row)), null);
             default:
                 // Further rows of a batch come after its first one, and go where that goes.
                 var (batch, isFurther) = BatchStateMessage.BatchOf(row.Key);
@@ -149,10 +151,10 @@ internal sealed class Resharding
         }
     }
 
-    private ShardId ShardOf(string station)
+    private ShardId ShardOf(string station, bool isCounted)
     {
         var shard = Murmur2.Partition(station, count);
-        stations[shard].Add(station);
+        if (isCounted) stations[shard].Add(station);
         return new ShardId(shard);
     }
 
@@ -277,8 +279,7 @@ internal sealed class Resharding
             }
 
             var highest = marks.Max(mark => mark.Mark.Highest);
-            var isGlobal = marks.Key.Source.Split('|') is ["p", var topic, ..] && pipeline.Topics.TryGetValue(topic, out var declared)
-                && declared.Scope == TopicScope.Global;
+            var isGlobal = marks.Key.Source.Split('|') is ["p", var topic, ..] && pipeline.FindKafkaTopic(topic) is { Scope: TopicScope.Global };
             for (var shard = 0; shard < count; shard++)
             {
                 // Each shard has applied a global record. Who has applied what of the others cannot be told by station: the sum stays right.

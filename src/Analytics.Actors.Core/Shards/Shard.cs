@@ -70,7 +70,7 @@ internal sealed class Shard
         stations = new ShardStations(settings, Outputs, Calls, windowContexts, stationContext, recovered.CheckpointNumber, nowMs);
         Commands = new StationCommandQueue(stations, Calls, Outputs);
 
-        parts = new EventDispatcher(settings, Outputs, outcomes, stations, globals, windowContexts, repeats, logs, cursor);
+        parts = new EventDispatcher(settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, repeats, logs, cursor);
         receiver = new MessageReceiver(Id, DedupOffsets, repeats.BatchLog);
         var batches = new BatchInbox(settings, Outputs, Batches, repeats);
         arrivals = new Arrivals(settings, Outputs, stations, backlog, parts, batches, logs, receiver, repeats, cursor);

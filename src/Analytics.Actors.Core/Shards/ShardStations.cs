@@ -52,6 +52,7 @@ internal sealed class ShardStations
         keepsAll = settings.Pipeline.Topics.Values.Any(topic => topic.Scope == TopicScope.Global && !settings.Pipeline.Plans.Of(topic.Name).IsEmpty);
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
         expiry = new ExpiryScan(settings.Pipeline, nowMs);
+        stationContext.Derived.StationAppears = Include;
     }
 
     public ResidentStations Residents { get; }
@@ -85,6 +86,7 @@ internal sealed class ShardStations
     {
         station.IsCounted = true;
         Count++;
+        outputs.Raise(new StationAppeared(outputs.Shard, station.Id));
     }
 
     /// <summary>The station is as if it had never been.</summary>
@@ -92,8 +94,8 @@ internal sealed class ShardStations
     public void Forget(Station station, IReadOnlyList<string> keys)
     {
         foreach (var key in keys) emptied.Add(new EntityState(EntityKind.Window, key, null));
+        if (station.IsCounted) Count--;
         station.IsCounted = false;
-        Count--;
     }
 
     public void ClockSetBack(long byMs, long nowMs)
@@ -111,7 +113,7 @@ internal sealed class ShardStations
 
     public void FireTimers(long nowMs)
     {
-        expiry.TimePassed(scan.IsDone && Count > Residents.Stations.Count, nowMs);
+        expiry.TimePassed(scan.IsDone && (Count > Residents.Stations.Count || settings.Pipeline.DeviceWindows.Count > 0), nowMs);
         while (timers.TakeDue(nowMs) is { } id)
         {
             if (Residents.Find(id) is { } station)
@@ -166,7 +168,7 @@ internal sealed class ShardStations
             if (byStation.Contains(id))
             {
                 StationRows.Load(station, byStation[id]);
-                station.IsCounted = true;
+                station.IsCounted = !station.IsDeviceOnly;
                 station.Resume(nowMs);
             }
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
@@ -25,7 +26,8 @@ internal static class StationRows
     /// <summary>The keys of all windows that these stations may have.</summary>
     public static IReadOnlyList<string> WindowKeys(IEnumerable<string> stations, PipelineConfiguration pipeline)
     {
-        var topics = pipeline.Topics.Values.Where(topic => topic.Scope == TopicScope.Station).Select(topic => topic.Name).Concat(pipeline.Spans.Keys).ToList();
+        var topics = pipeline.Topics.Values.Where(topic => topic.Scope == TopicScope.Station).SelectMany(RowNamesOf)
+            .Concat(pipeline.Spans.Keys).Concat(pipeline.DeviceWindows.Keys).ToList();
         return [.. stations.SelectMany(station => topics.Select(topic => WindowKey(station, topic)))];
     }
 
@@ -35,7 +37,14 @@ internal static class StationRows
         foreach (var window in station.Windows.All)
         {
             if (!window.IsDirty) continue;
-            entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, window.Topic.Name), window.IsEmpty ? null : window.Save()));
+            if (window is not SampleWindow sampled)
+            {
+                entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, window.Topic.Name), window.IsEmpty ? null : window.Save()));
+                continue;
+            }
+
+            foreach (var (number, state) in sampled.TakeChangedRows())
+                entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, RowName(window.Topic.Name, number)), state));
         }
 
         if (station.CoreIsDirty || !station.WakeIsSaved)
@@ -52,7 +61,8 @@ internal static class StationRows
     /// <summary>Deletes all rows of a station that has gone.</summary>
     internal static void Delete(Station station, List<EntityState> entities)
     {
-        foreach (var topic in station.Windows.Keys) entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, topic), null));
+        foreach (var name in station.Windows.Values.SelectMany(window => RowNamesOf(window.Topic)))
+            entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, name), null));
         if (station.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, null));
     }
 
@@ -67,7 +77,8 @@ internal static class StationRows
         foreach (var row in rows)
         {
             if (row.Kind != EntityKind.Window) own = row;
-            else if (context.Pipeline.FindWindow(TopicOf(row)) is { } topic) station.Restore(context.WindowContexts.Of(topic), row.State!);
+            else if (context.Pipeline.FindWindow(TopicOf(row)) is { } topic)
+                station.Restore(context.WindowContexts.Of(topic), row.State!, ExtraRowsOf(topic, row, rows));
         }
 
         if (own is not null) LoadStation(station, own);
@@ -93,18 +104,36 @@ internal static class StationRows
 
     /// <summary>The pipeline has the topic, or the module, that a window's row is of.</summary>
     public static bool HasWindow(PipelineConfiguration pipeline, string key) =>
-        pipeline.FindWindow(key[(key.LastIndexOf(KeySeparator) + 1)..]) is { Scope: TopicScope.Station };
+        key[(key.LastIndexOf(KeySeparator) + 1)..] is var name
+        && (pipeline.FindWindow(name) ?? pipeline.FindWindow(name.Split('#')[0])) is { Scope: TopicScope.Station } topic && RowNamesOf(topic).Contains(name);
+
+    /// <summary>True if the row belongs to a window of a device.</summary>
+    public static bool IsDeviceRow(PipelineConfiguration pipeline, EntityState row) => pipeline.DeviceWindows.ContainsKey(TopicOf(row));
 
     /// <summary>Whether a station's own row says that an operator has paused it.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
 
     private static string WindowKey(string station, string topic) => station + KeySeparator + topic;
 
-    /// <summary>A window from its row; null where the pipeline no longer has its topic.</summary>
-    public static TopicWindow? LoadWindow(EntityState row, PipelineConfiguration pipeline)
+    /// <summary>Loads the windows of one station's declared topics from its rows.</summary>
+    public static IEnumerable<TopicWindow> LoadWindows(IEnumerable<EntityState> rows, PipelineConfiguration pipeline)
     {
-        return pipeline.Topics.TryGetValue(TopicOf(row), out var topic) ? TopicWindows.Load(topic, pipeline.TimeZone, row.State) : null;
+        foreach (var row in rows.Where(row => row.Kind == EntityKind.Window))
+        {
+            if (pipeline.Topics.TryGetValue(TopicOf(row), out var topic))
+                yield return TopicWindows.Load(topic, pipeline.TimeZone, row.State, ExtraRowsOf(topic, row, rows));
+        }
     }
+
+    // A sampled grid has several rows, so that a sample rewrites only a small one.
+    private static IEnumerable<string> RowNamesOf(TopicConfiguration topic) =>
+        Enumerable.Range(0, topic.Grid is { IsSampled: true } ? 1 + SampleWindow.ExtraRowCount : 1).Select(number => RowName(topic.Name, number));
+
+    private static string RowName(string topic, int number) => number == 0 ? topic : FormattableString.Invariant($"{topic}#{number}");
+
+    private static Func<int, byte[]?>? ExtraRowsOf(TopicConfiguration topic, EntityState first, IEnumerable<EntityState> rows) =>
+        topic.Grid is not { IsSampled: true } ? null
+        : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State).FirstOrDefault();
 
     private static string TopicOf(EntityState row) => row.Key[(row.Key.LastIndexOf(KeySeparator) + 1)..];
 

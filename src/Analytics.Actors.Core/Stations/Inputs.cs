@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Items;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -125,7 +124,7 @@ internal static class Inputs
     {
         if (window is null) return false;
         window.Age(nowMs);
-        return window is SecondsWindow seconds ? seconds.HasClosedSecond : !window.IsEmpty;
+        return window.HasInput;
     }
 
     private static TopicWindow? WindowOf(Station station, string topic) =>

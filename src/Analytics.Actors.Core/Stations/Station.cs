@@ -9,6 +9,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -18,7 +19,7 @@ namespace Analytics.Actors.Core.Stations;
 /// </summary>
 /// <remarks>Invariants: Calls of one module never overlap. Every batch that an event refers to receives exactly one outcome. A trigger's input is the
 /// content of the windows when it fired, regardless of when the call runs.</remarks>
-internal sealed class Station
+internal sealed partial class Station
 {
     private const string RemovedReason = "a record without a value (tombstone) deleted the station's data for this topic";
 
@@ -27,6 +28,7 @@ internal sealed class Station
     private StationCalls calls;
     private StationSeconds seconds;
     private StationSpans spans = new();
+    private StationPeriods periods = new();
     private StationIntervals intervals;
     private bool isDirty;
 
@@ -114,7 +116,7 @@ internal sealed class Station
     {
         get
         {
-            var first = Math.Min(windows.SilenceDueMs, spans.DueMs);
+            var first = Math.Min(windows.SilenceDueMs, Math.Min(spans.DueMs, periods.DueMs));
             var due = DueTimes.Earlier(first == DueTimes.Never ? null : first, calls.NextDueMs(!Context.Calls.IsHolding));
             foreach (ref readonly var interval in intervals.All.All) due = DueTimes.Earlier(due, interval.DueMs);
             return due;
@@ -155,7 +157,13 @@ internal sealed class Station
     public void Apply(TopicConfiguration topic, in StationEvent part, long nowMs)
     {
         var window = windows.Of(this, topic);
-        var change = window is SecondsWindow ofSeconds ? ApplyOrders(ofSeconds, part, nowMs) : ApplyEntries(window, part, nowMs);
+        if (window is SampleWindow)
+        {
+            Apply([new TopicItems(topic, part)], part.PendingBatches(), nowMs);
+            return;
+        }
+
+        var change = window is SecondsWindow ofSeconds ? ApplyOrders(ofSeconds, part, part.PendingBatches(), nowMs) : ApplyEntries(window, part, nowMs);
         NoteApplied(window, part, change, nowMs);
         calls.Advance(this, nowMs);
         intervals.Start(this, nowMs);
@@ -177,6 +185,7 @@ internal sealed class Station
     /// </summary>
     public void GlobalChanged(TopicConfiguration topic, long nowMs)
     {
+        if (IsDeviceOnly) return;
         if (TriggerCount > 0) isDirty = true;
         calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], nowMs);
         AdvanceCalls(nowMs);
@@ -200,6 +209,7 @@ internal sealed class Station
         intervals.TimePassed(this, ref calls, nowMs);
         calls.TimePassed(this, nowMs);
         spans.TimePassed(this, nowMs);
+        ClosePeriods(nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -243,6 +253,7 @@ internal sealed class Station
         intervals.Clear();
         foreach (var window in windows.All.All) windows.Empty(this, window.Topic);
         spans.Clear();
+        periods.Reset(this);
         return running;
     }
 
@@ -257,10 +268,10 @@ internal sealed class Station
     internal void Interrupt() => calls.Interrupt(this);
 
     /// <summary>Restores a window from its stored row.</summary>
-    internal void Restore(WindowContext context, byte[] state)
+    internal void Restore(WindowContext context, byte[] state, Func<int, byte[]?>? extraRow)
     {
         windows.UseClock(this, context);
-        var window = TopicWindows.Load(context, state);
+        var window = TopicWindows.Load(context, state, extraRow);
         windows.Put(this, window);
         windows.FindClock(this, window);
     }
@@ -280,7 +291,7 @@ internal sealed class Station
         calls.Resume(this, nowMs);
         if (Context.SpanModules.Count > 0) spans.Call(this, nowMs);
         calls.Advance(this, nowMs);
-        intervals.Start(this, nowMs);
+        if (!IsDeviceOnly) intervals.Start(this, nowMs);
         calls.Start(this, nowMs);
     }
 
@@ -349,7 +360,7 @@ internal sealed class Station
     }
 
     // Charging orders are grouped by second. Their batches wait until the last of those seconds closes.
-    private WindowChange ApplyOrders(SecondsWindow window, in StationEvent part, long nowMs)
+    private WindowChange ApplyOrders(SecondsWindow window, in StationEvent part, (string Module, PendingBatch Debt)[] pending, long nowMs)
     {
         windows.UseClock(this, window.Context);
         SecondsChange change;
@@ -368,14 +379,14 @@ internal sealed class Station
         if (change.Joined.Count == 0)
         {
             var why = change.Rejected.Count > 0 ? change.Rejected[0].Reason.ToString() : "the record contains no charging order for the station";
-            ReportNoResult(Context.Outcomes, Id, part, "invalid: " + why, nowMs);
+            foreach (var (module, batch) in pending) CallOutcomes.ReportNoResult(this, module, batch, "invalid: " + why, nowMs);
         }
         else
         {
             windows.Touch(window);
-            if (part.Batches.Length > 0)
+            if (pending.Length > 0)
             {
-                seconds.Add(window.Topic.Name, change.Joined[^1], part.PendingBatches());
+                seconds.Add(window.Topic.Name, change.Joined[^1], pending);
                 isDirty = true;
             }
         }
@@ -411,15 +422,20 @@ internal sealed class Station
             grid.WarnMissingSeries();
         }
 
-        if (window.Context.Times.HasWarnings)
-            Context.Outputs.Raise(new WarningsRaised(Context.Outputs.Shard, Id, window.Topic.Name, window.Context.Times.TakeWarnings()));
+        ReportWarnings(window, window.Topic.Name);
         Reject(part, change.Rejected, nowMs);
         if (window.Context.Spans.Length > 0 && !change.IsFault) spans.Gather(this, window.Context, part, nowMs);
+    }
+
+    private void ReportWarnings(TopicWindow window, string topic)
+    {
+        if (window.Context.Times.HasWarnings) Context.Outputs.Raise(new WarningsRaised(Context.Outputs.Shard, Id, topic, window.Context.Times.TakeWarnings()));
     }
 
     private void LimitTimers(long nowMs)
     {
         windows.LimitTimers(nowMs);
+        periods.Reset(this);
         intervals.LimitTimers(this, nowMs);
         calls.LimitTimers(this, nowMs);
     }

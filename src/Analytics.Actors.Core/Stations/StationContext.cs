@@ -17,6 +17,7 @@ internal sealed record SpanModule(ModuleConfiguration Module, IReadOnlyList<(str
 internal sealed class StationContext
 {
     private readonly Dictionary<string, ExecutionPlan> plansByModule = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ExecutionPlan> plansByTopics = new(StringComparer.Ordinal);
     private readonly Dictionary<string, FieldOwnersCache> owners = new(StringComparer.Ordinal);
 
     public StationContext(
@@ -30,6 +31,7 @@ internal sealed class StationContext
         WindowContexts = windowContexts;
         Globals = globals;
         Progress = progress;
+        Derived = new DerivedItems(pipeline, outputs);
         ZoneField = pipeline.StationTimeZone is { } zone ? new FieldLocator([zone.Member]) : null;
         Modules = pipeline.Modules.Values.Where(module => module.Enabled).ToDictionary(module => module.Name, StringComparer.Ordinal);
         SpanModules = Modules.Values.Where(module => module.Span is not null).Select(module => new SpanModule(
@@ -45,6 +47,7 @@ internal sealed class StationContext
     public WindowContexts WindowContexts { get; }
     public GlobalWindows Globals { get; }
     public ISourceProgress Progress { get; }
+    public DerivedItems Derived { get; }
 
     /// <summary>Enabled modules by name.</summary>
     public Dictionary<string, ModuleConfiguration> Modules { get; }
@@ -61,6 +64,14 @@ internal sealed class StationContext
     {
         if (!plansByModule.TryGetValue(module.Name, out var wave)) plansByModule.Add(module.Name, wave = Pipeline.Plans.Of([module]));
         return wave;
+    }
+
+    /// <summary>Returns the execution plan for a change of several topics at once.</summary>
+    public ExecutionPlan PlanOf(IReadOnlyList<string> topics)
+    {
+        var key = string.Join(' ', topics.Distinct().Order(StringComparer.Ordinal));
+        if (!plansByTopics.TryGetValue(key, out var plan)) plansByTopics.Add(key, plan = Pipeline.Plans.Of(topics));
+        return plan;
     }
 
     /// <summary>The topic in whose windows the answers of a module go at once; null: in none, or nobody here reads them.</summary>

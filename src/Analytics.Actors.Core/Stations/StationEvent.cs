@@ -21,6 +21,9 @@ internal readonly record struct StationEvent(
     /// <summary>The record is read again after an operator set the position back.</summary>
     public bool IsReprocessed { get; init; }
 
+    /// <summary>Returns the index in the record of an item of this event.</summary>
+    public int IndexOf(int item) => ItemIndexes.Length > 0 ? ItemIndexes.Span[item] : Place.Index + item;
+
     /// <summary>Returns the batches that wait for an outcome of this event, with their modules.</summary>
     public (string Module, PendingBatch Debt)[] PendingBatches()
     {
@@ -47,7 +50,7 @@ internal readonly record struct StationEvent(
     /// <param name="form">Which portion of the record the bytes are. A replayed item remains an item.</param>
     public DeadLetter ToDeadLetter(int item, RejectedForm form, string station, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs)
     {
-        var index = ItemIndexes.Length > 0 ? ItemIndexes.Span[item] : Place.Index + item;
+        var index = IndexOf(item);
         if (Replay is not { } replay)
             return DeadLetter.Of(Source, Place.Offset, index, station, reason, bytes, nowMs) with
             {

@@ -47,6 +47,9 @@ internal abstract class TopicWindow : INamed
     /// <summary>True if the window holds no data.</summary>
     public abstract bool IsEmpty { get; }
 
+    /// <summary>True if the window holds data that a module may receive.</summary>
+    public virtual bool HasInput => !IsEmpty;
+
     /// <summary>The time of the newest entry in Unix milliseconds, or null if the window is empty. It determines the data's age and expiry.</summary>
     public abstract long? NewestTimeMs { get; }
 
@@ -175,6 +178,9 @@ internal abstract class TopicWindow : INamed
     internal virtual void LimitTimers(long nowMs)
     {
     }
+
+    /// <summary>Stores the result of <see cref="ShapeCore"/> for the current version, if the window has already computed it.</summary>
+    protected void CacheShape(InputFragment fragment) => (shaped, shapedKnown) = (fragment, true);
 
     /// <summary>Increments the version and discards the cached shape. Every change must call this method.</summary>
     protected void MarkChanged()

@@ -1,8 +1,10 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Windows;
 
@@ -16,6 +18,9 @@ internal static class TopicWindows
     internal static TopicWindow Create(WindowContext context) => context.Topic switch
     {
         { Span: not null } => new SpanWindow(context),
+        { IsDeviceWindow: true, Lookup: not null } => new LookupWindow(context),
+        { IsDeviceWindow: true } => new ChargerWindow(context),
+        { Grid.IsSampled: true } => new SampleWindow(context),
         { Shape: ShapeKind.Grid } => new GridWindow(context),
         { Mode: UpdateMode.Second } => new SecondsWindow(context),
         { Shape: ShapeKind.Devices } or { Mode: UpdateMode.Merge, Shape: not ShapeKind.Aligned } => new MergeWindow(context),
@@ -29,9 +34,10 @@ internal static class TopicWindows
     /// The state of another window type yields an empty window.
     /// </summary>
     /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The bytes are not a saved window state.</exception>
-    public static TopicWindow Load(TopicConfiguration topic, LocalClock timeZone, ReadOnlySpan<byte> state) => Load(StandaloneContext(topic, timeZone), state);
+    public static TopicWindow Load(TopicConfiguration topic, LocalClock timeZone, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null) =>
+        Load(StandaloneContext(topic, timeZone), state, extraRow);
 
-    internal static TopicWindow Load(WindowContext context, ReadOnlySpan<byte> state)
+    internal static TopicWindow Load(WindowContext context, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null)
     {
         var window = Create(context);
         var topic = context.Topic;
@@ -52,6 +58,15 @@ internal static class TopicWindows
                 break;
             case (MergeWindow merged, WindowState.KindOneofCase.Devices) when topic.Shape == ShapeKind.Devices:
                 merged.Restore(saved.Devices.Devices.Select(device => (device.TimeMs, device.Item.Memory)));
+                break;
+            case (SampleWindow sampled, WindowState.KindOneofCase.Sampled):
+                sampled.Restore(saved.Sampled, extraRow);
+                break;
+            case (LookupWindow lookup, WindowState.KindOneofCase.Lookup):
+                lookup.Restore(saved.Lookup);
+                break;
+            case (ChargerWindow charger, WindowState.KindOneofCase.Charger):
+                charger.Restore(saved.Charger);
                 break;
             case (SpanWindow spans, WindowState.KindOneofCase.Spans):
                 spans.Restore(saved.Spans);

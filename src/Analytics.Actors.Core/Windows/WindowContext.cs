@@ -4,8 +4,10 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows;
@@ -19,6 +21,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     private byte[] shortened = [];
     private double[]? largest;
     private OverwriteWarning? overwrites;
+    private SampleReader? samples;
+    private OcppItems? ocpp;
 
     public TopicConfiguration Topic => topic;
     public WindowPlan Plan { get; } = WindowPlan.For(topic);
@@ -63,6 +67,12 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
 
     /// <summary>Detects records that erase data which mode <c>merge</c> would keep.</summary>
     public OverwriteWarning Overwrites => overwrites ??= new OverwriteWarning(this);
+
+    /// <summary>Reads the messages of chargers and writes the items of their views.</summary>
+    public OcppItems Ocpp => ocpp ??= new OcppItems(topic.OcppViews);
+
+    /// <summary>Reads the items of a sampled grid.</summary>
+    public SampleReader Samples => samples ??= new SampleReader(topic, Times);
 
     /// <summary>The fast-path reader that parsed the current item, if the item is a whole record.</summary>
     public FastItemReader? FastReader { get; set; }

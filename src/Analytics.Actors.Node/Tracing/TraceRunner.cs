@@ -204,6 +204,9 @@ internal sealed class TraceRunner
             case TombstoneIgnored empty:
                 Print("no-value", ("topic", empty.Source.Topic), ("partition", empty.Source.Partition), ("offset", empty.Place.Offset));
                 break;
+            case RecordFiltered skipped:
+                Print("skipped", ("topic", skipped.Topic));
+                break;
             case Uploaded uploaded:
                 Print("upload", ("topic", uploaded.Topic), ("key", uploaded.Key), ("value", uploaded.Value));
                 break;

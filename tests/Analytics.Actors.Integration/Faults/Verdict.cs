@@ -81,7 +81,7 @@ internal sealed class Verdict
 
             foreach (var row in recovered.Entities.Where(row => row.Kind == EntityKind.Window))
             {
-                if (StationRows.LoadWindow(row, pipeline) is { Topic.Name: Cluster.Feed } window)
+                if (StationRows.LoadWindows([row], pipeline).FirstOrDefault() is { Topic.Name: Cluster.Feed } window)
                     stored[StationRows.StationOf(row.Key)] = System.Text.Encoding.UTF8.GetString(window.Shape()!.GetJson("outputPowerPerStationAvg").Span);
             }
 

@@ -61,6 +61,7 @@ public partial class CodingRuleTests
     private static readonly string[] CorePackages =
     [
         "Google.Protobuf", "Grpc.Tools", "Microsoft.CodeAnalysis.PublicApiAnalyzers", "NodaTime", "ZstdSharp.Port", "K4os.Compression.LZ4.Streams", "Snappier",
+        "JmesPath.Net",
     ];
 
     private static readonly HashSet<string> TopLevel = new(StringComparer.Ordinal)

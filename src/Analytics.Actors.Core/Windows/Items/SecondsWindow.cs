@@ -52,6 +52,8 @@ internal sealed class SecondsWindow : TopicWindow
     /// <summary>A second has been delivered and is not past its ttl.</summary>
     public bool HasClosedSecond => !closed.IsEmpty;
 
+    public override bool HasInput => HasClosedSecond;
+
     public override bool IsEmpty => open.IsEmpty && closed.IsEmpty;
 
     /// <summary>Time of the newest order that was delivered: what is still open is no data yet.</summary>

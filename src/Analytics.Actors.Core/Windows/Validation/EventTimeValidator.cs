@@ -116,7 +116,7 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
         warnings.OtherTimeMs = utcMs;
     }
 
-    private void WarnAhead(long utcMs)
+    public void WarnAhead(long utcMs)
     {
         Warn().Ahead++;
         warnings.OtherTimeMs = utcMs;

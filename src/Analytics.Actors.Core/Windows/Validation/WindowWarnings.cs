@@ -86,6 +86,15 @@ internal record struct WindowWarnings
     /// <summary>Kafka's timestamp was in another unit than milliseconds, missing or too far ahead: the next best time was taken.</summary>
     public int Timestamp;
 
+    /// <summary>Counter readings that dropped or jumped once, that dropped for good, and that jumped beyond the series' <c>max</c> rate.</summary>
+    public int CounterGlitches, CounterResets, CounterJumps;
+
+    /// <summary>Items that a device holds because its lookup has no entry for it.</summary>
+    public int Held;
+
+    /// <summary>OCPP messages whose times were corrected because the charger's clock is wrong.</summary>
+    public int WrongClock;
+
     // Of these there is one at a time, and of notices there may be as many as records.
 
     /// <summary>Naming a time zone for their station that nobody knows: the topic's clock counts.</summary>
@@ -132,6 +141,13 @@ internal record struct WindowWarnings
         if (Timestamp > 0)
             yield return ("timestamp",
                 "had a Kafka timestamp that is not a valid time in milliseconds. The unit was inferred, or the current time was used", Timestamp);
+        if (CounterGlitches > 0)
+            yield return ("counter-glitch", $"with a counter reading that the next reading contradicted were ignored ({station})", CounterGlitches);
+        if (CounterResets > 0) yield return ("counter-reset", $"showed a counter that was reset ({station}). The drop was not counted", CounterResets);
+        if (CounterJumps > 0)
+            yield return ("counter-jump", $"showed a counter that jumped beyond its maximum rate ({station}). The jump was not counted", CounterJumps);
+        if (Held > 0) yield return ("unknown-device", $"of a device without a lookup entry were held until the entry arrives ({station})", Held);
+        if (WrongClock > 0) yield return ("wrong-clock", $"had times from a wrong charger clock, which were corrected ({station})", WrongClock);
         if (UnknownZone > 0)
             yield return ("unknown-time-zone", "had a time zone that is not in the IANA database. The topic's time zone was used", UnknownZone);
         if (IdOfKey > 0) yield return ("id-of-key", "had no station id, so the record key was used (counted once per station)", IdOfKey);

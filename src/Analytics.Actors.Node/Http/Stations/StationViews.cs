@@ -87,7 +87,7 @@ internal static class StationViews
         .GroupBy(row => StationRows.StationOf(row.Key), StringComparer.Ordinal)
         .Select(rows =>
         {
-            var held = rows.Select(row => StationRows.LoadWindow(row, pipeline)).OfType<TopicWindow>().Where(window => !window.IsEmpty).ToList();
+            var held = StationRows.LoadWindows(rows, pipeline).Where(window => !window.IsEmpty).ToList();
             return new StationLine(rows.Key, shard.Value, held.Count, held.Max(window => window.NewestTimeMs), 0, false, false);
         });
 
@@ -132,7 +132,7 @@ internal static class StationViews
     {
         // A station that owes a call is loaded by its shard soon after a takeover.
         if (rows.Count == 0) return null;
-        var windows = rows.Where(row => row.Kind == EntityKind.Window).Select(row => StationRows.LoadWindow(row, node.Pipeline)).OfType<TopicWindow>().ToList();
+        var windows = StationRows.LoadWindows(rows, node.Pipeline).ToList();
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         foreach (var window in windows) window.Expire(nowMs);
         return surroundings with

@@ -1,0 +1,63 @@
+using System.Text.Json;
+using Analytics.Actors.Core.Configuration;
+
+namespace Analytics.Actors.Core.Pipeline;
+
+/// <summary>Reads the key <c>ocpp</c>. Each view supplies the defaults of a declaration, with the input fields of the corresponding default topic.</summary>
+internal static class OcppPresets
+{
+    public const string ChargerField = "charger";
+    private const double DefaultMaxPowerKw = 1_000;
+
+    private static readonly Dictionary<OcppView, JsonElement> Defaults = new()
+    {
+        [OcppView.Power] = JsonElement.Parse("""
+            { "time": "sendTime", "period": "1h", "window": 168, "shape": { "kind": "grid", "times": "sendTime", "keys": "gunNo", "series": [
+              { "from": "energyKwh", "as": "outputPowerPerGunAvg", "kind": "counter", "aggregate": "rate" },
+              { "from": "powerKw", "as": "outputPowerPerGunMax", "kind": "gauge", "aggregate": "max" } ] } }
+            """),
+        [OcppView.Sessions] = JsonElement.Parse("""{ "mode": "second", "window": 2, "shape": { "kind": "orders", "member": "car_order" } }"""),
+        [OcppView.Status] = JsonElement.Parse("""
+            { "time": "sendTime", "mode": "merge", "shape": { "kind": "aligned", "keys": "gunNo", "times": "sendTime", "series": [
+              { "from": "hostCode", "default": "" }, { "from": "status", "default": "unknown" } ] } }
+            """),
+        [OcppView.Errors] = JsonElement.Parse("""
+            { "absent": "null",
+              "fields": ["stationId", "hostError", "acError", "dcError", "terminalError", "storageError", { "from": "hostCode", "as": "errorHost" }] }
+            """),
+    };
+
+    /// <summary>Returns the view, and adds its defaults to the section.</summary>
+    public static OcppView? Read(ConfigurationObject section)
+    {
+        var view = section.Find("ocpp")?.Choice(
+            ("power", OcppView.Power), ("sessions", OcppView.Sessions), ("status", OcppView.Status), ("errors", OcppView.Errors));
+        section.Forbid("idTag", view != OcppView.Sessions, "applies only to \"ocpp\": \"sessions\"");
+        section.Forbid("maxPower", view != OcppView.Power, "applies only to \"ocpp\": \"power\"");
+        if (view is not { } known) return null;
+
+        foreach (var key in (string[])["envelope", "scope", "id"]) section.Forbid(key, true, "does not apply to an OCPP view");
+        foreach (var key in (string[])["shape", "time"]) section.Forbid(key, known == OcppView.Power, "is defined by the OCPP view \"power\"");
+        section.AddDefaults(Defaults[known]);
+        return known;
+    }
+
+    /// <summary>Adds the settings of a view that the pipeline file cannot express.</summary>
+    public static TopicConfiguration Complete(TopicConfiguration topic, ConfigurationObject section)
+    {
+        topic = topic with
+        {
+            StationPaths = [ChargerField],
+            IncludesIdTag = section.Find("idTag")?.Flag() ?? topic.Fields.Any(field => field.Source == "idTag"),
+        };
+        if (topic is not { Ocpp: OcppView.Power, Grid: { KeyedSeries: [{ Sampling: not null } energy, { Sampling: not null } power] } grid }) return topic;
+
+        energy = energy with { Numbers = new NumberRules(null, section.Find("maxPower")?.Number(1, 1_000_000) ?? DefaultMaxPowerKw, [], 1) };
+        var meanPower = With(power, SeriesAggregate.Mean, null);
+        var peakRate = With(energy, SeriesAggregate.Max, meanPower);
+        return topic with { Grid = grid with { KeyedSeries = [With(energy, SeriesAggregate.Rate, meanPower), With(power, SeriesAggregate.Max, peakRate)] } };
+    }
+
+    private static FieldSelection With(FieldSelection series, SeriesAggregate aggregate, FieldSelection? fallback) =>
+        series with { Sampling = series.Sampling! with { Aggregate = aggregate, Fallback = fallback } };
+}

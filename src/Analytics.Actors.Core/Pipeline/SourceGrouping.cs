@@ -1,0 +1,78 @@
+using Analytics.Actors.Core.Configuration;
+
+namespace Analytics.Actors.Core.Pipeline;
+
+/// <summary>Groups the declarations and lookups of a pipeline by their Kafka topic, and validates that they can share it.</summary>
+internal static class SourceGrouping
+{
+    /// <summary>Marks the derived declarations in <paramref name="topics"/>, and returns their sources and the device windows.</summary>
+    public static (Dictionary<string, SourceConfiguration> Sources, Dictionary<string, TopicConfiguration> DeviceWindows) Resolve(
+        OrderedDictionary<string, TopicConfiguration> topics, IReadOnlyDictionary<string, TopicConfiguration> lookups, ConfigurationObject root)
+    {
+        var sources = new Dictionary<string, SourceConfiguration>(StringComparer.Ordinal);
+        var windows = lookups.Values.ToDictionary(window => window.Name, StringComparer.Ordinal);
+        foreach (var group in topics.Values.Concat(lookups.Values.Where(window => window.Source is not null)).GroupBy(topic => topic.SourceName).ToList())
+        {
+            if (group.ToList() is [{ Transform: null, Lookup: null, Ocpp: null } only] && only.Name == group.Key) continue;
+            var members = group.Select(topic => topic.IsDeviceWindow ? topic : topics[topic.Name] = topic with { IsDerived = true }).ToList();
+            var sections = members.ConvertAll(topic =>
+                topic.IsDeviceWindow ? root.Section("lookups").Section(topic.Lookup!.Name) : root.Section("topics").Section(topic.Name));
+            Validate(group.Key, members, sections, topics.GetValueOrDefault(group.Key));
+
+            var protocols = members.Where(topic => topic.Ocpp is not null).GroupBy(topic => (topic.Transform, Wrappings.Write(topic.Unwrap)))
+                .Select((views, index) => Protocol($"{group.Key}#ocpp{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
+            foreach (var protocol in protocols) windows.Add(protocol.Name, protocol);
+            var settings = members[0] with
+            {
+                Name = group.Key,
+                Keyed = Shared("keyed", topic => topic.Keyed),
+                Start = Shared("start", topic => topic.Start),
+                OutOfRange = Shared("outOfRange", topic => topic.OutOfRange),
+                Registry = Shared("schemaRegistry", topic => topic.Registry),
+            };
+            sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.Ocpp is null), .. protocols]));
+
+            // A source has one position, so a key that one reader sets applies to all readers.
+            T Shared<T>(string key, Func<TopicConfiguration, T> valueOf)
+            {
+                var given = members.Zip(sections).Where(member => member.Second.Has(key)).ToList();
+                var value = valueOf(given.Count > 0 ? given[0].First : members.Find(topic => topic.IsDeviceWindow) ?? members[0]);
+                foreach (var (topic, section) in given)
+                    section.Forbid(key, !Equals(valueOf(topic), value), $"must be the same as in {given[0].Second.Path}, because both read topic \"{group.Key}\"");
+                return value;
+            }
+        }
+
+        return (sources, windows);
+    }
+
+    private static void Validate(string source, List<TopicConfiguration> members, List<ConfigurationObject> sections, TopicConfiguration? namesake)
+    {
+        foreach (var (topic, section) in members.Zip(sections))
+        {
+            if (topic.OutputOf is not null)
+            {
+                foreach (var key in (string[])["source", "transform", "ocpp"]) section.Forbid(key, true, "does not apply to the output topic of a module");
+                section.Forbid("station", topic.Lookup is not null, "cannot use a lookup in the output topic of a module");
+            }
+            else if (namesake is { OutputOf: { } module })
+            {
+                section.Forbid("source", true, $"is the output topic of module \"{module}\". Use \"dependsOn\" to read its results");
+            }
+            else if (namesake is not null && namesake.SourceName != source)
+            {
+                section.Forbid("source", true, $"is also the name of a declaration that reads \"{namesake.SourceName}\". Rename that declaration");
+            }
+
+            section.Forbid("scope", topic.Scope == TopicScope.Global && members.Count > 1, "a global topic cannot share its source");
+        }
+    }
+
+    private static TopicConfiguration Protocol(string name, List<TopicConfiguration> views) => new()
+    {
+        Name = name, Source = views[0].SourceName, Transform = views[0].Transform, Unwrap = views[0].Unwrap, IdCase = views[0].IdCase,
+        Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [OcppPresets.ChargerField],
+        TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null), LatenessMs = views.Max(view => view.LatenessMs),
+        OcppViews = views, IsDeviceWindow = true, IsDerived = true, Triggers = false,
+    };
+}

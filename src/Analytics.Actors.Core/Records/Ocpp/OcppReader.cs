@@ -1,0 +1,171 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Analytics.Actors.Core.Records.Ocpp;
+
+/// <summary>
+/// Parses an OCPP-J frame of version 1.6, 2.0.1 or 2.1 in one pass. The versions name their fields differently, so no version has to be known.
+/// The instance is reused.
+/// </summary>
+internal sealed class OcppReader
+{
+    public const string InvalidCode = "bad-ocpp";
+    private const int Call = 2, CallResult = 3, CallError = 4, Send = 6;
+
+    private static readonly (byte[] Name, OcppAction Action)[] Actions =
+        [.. Enum.GetValues<OcppAction>().Where(action => action > OcppAction.Result).Select(action => (Encoding.UTF8.GetBytes(action.ToString()), action))];
+
+    private readonly MeterValueReader meterValues = new();
+
+    public OcppMessage Message { get; } = new();
+
+    /// <summary>Returns null if <see cref="Message"/> holds the frame, or else why the frame cannot be used.</summary>
+    public Rejection? Read(ReadOnlySpan<byte> frame)
+    {
+        Message.Clear();
+        try
+        {
+            ReadFrame(frame);
+            return FindMissingField() is { } field ? new Rejection(InvalidCode, $"The {Message.Action} message has no {field}.") : null;
+        }
+        catch (OcppFormatException invalid)
+        {
+            return new Rejection(InvalidCode, invalid.Message);
+        }
+        catch (Exception cause) when (cause is JsonException or InvalidOperationException)
+        {
+            return new Rejection("not-json", $"The OCPP frame is not valid JSON: {cause.Message}");
+        }
+    }
+
+    private void ReadFrame(ReadOnlySpan<byte> frame)
+    {
+        var reader = new Utf8JsonReader(frame);
+        var type = reader.Read() && reader.TokenType == JsonTokenType.StartArray && reader.Read() ? OcppValues.Number(reader.Scalar()) : 0;
+        if (type is not (>= Call and <= Send) || !reader.Read() || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
+            throw new OcppFormatException("The value is not an OCPP-J frame such as [2, \"id\", \"MeterValues\", {...}].");
+        var id = reader;
+        if (type is >= CallError and < Send) return;
+        Message.Action = type == CallResult ? OcppAction.Result : reader.Read() ? ActionOf(reader.Scalar()) : OcppAction.Other;
+        if (Message.Action is OcppAction.Other or OcppAction.Heartbeat or OcppAction.BootNotification) return;
+
+        if (reader.Read() && reader.TokenType == JsonTokenType.StartObject) ReadPayload(ref reader, frame);
+        else if (type != CallResult) throw new OcppFormatException($"The payload of the {Message.Action} message is not an object.");
+        if (Message.Action == OcppAction.StartTransaction || (type == CallResult && Message.TransactionId.Length > 0)) Message.MessageId = id.Text();
+    }
+
+    private static OcppAction ActionOf(ReadOnlySpan<byte> name)
+    {
+        if (name.IsEmpty) throw new OcppFormatException("The OCPP call has no action.");
+        foreach (var known in Actions)
+            if (name.SequenceEqual(known.Name)) return known.Action;
+        return OcppAction.Other;
+    }
+
+    private void ReadPayload(ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    {
+        var message = Message;
+        int? connector = null;
+        while (reader.NextField(out var name))
+        {
+            var isObject = reader.TokenType == JsonTokenType.StartObject;
+            if (name.SequenceEqual("transactionId"u8)) message.TransactionId = TransactionIdOf(ref reader);
+            else if (name.SequenceEqual("currentTime"u8)) message.CurrentTimeMs = reader.Time(json);
+            else if (message.Action == OcppAction.Result) reader.Skip();
+            else if (name.SequenceEqual("meterValue"u8) || name.SequenceEqual("transactionData"u8)) meterValues.Read(ref reader, json, message.Readings);
+            else if (name.SequenceEqual("connectorId"u8)) connector = reader.GunNumber();
+            else if (name.SequenceEqual("evseId"u8)) message.Gun = reader.GunNumber();
+            else if (name.SequenceEqual("timestamp"u8) || name.SequenceEqual("generatedAt"u8)) message.TimeMs = reader.Time(json);
+            else if (name.SequenceEqual("meterStart"u8) || name.SequenceEqual("meterStop"u8)) message.MeterKwh = KwhOf(reader.Scalar());
+            else if (name.SequenceEqual("eventType"u8)) message.EventType = EventTypeOf(reader.Scalar());
+            else if (name.SequenceEqual("status"u8) || name.SequenceEqual("connectorStatus"u8)) message.Status = reader.Text();
+            else if (name.SequenceEqual("errorCode"u8)) message.ErrorCode = reader.Text();
+            else if (name.SequenceEqual("reason"u8)) message.StopReason = reader.Text();
+            else if (name.SequenceEqual("idTag"u8)) message.IdTag = reader.Text();
+            else if (isObject && name.SequenceEqual("evse"u8)) message.Gun = ReadEvse(ref reader);
+            else if (isObject && (name.SequenceEqual("transactionInfo"u8) || name.SequenceEqual("idToken"u8))) ReadTransactionInfo(ref reader);
+            else if (name.SequenceEqual("eventData"u8) && reader.TokenType == JsonTokenType.StartArray) ReadEvents(ref reader, json);
+            else reader.Skip();
+        }
+
+        // In OCPP 2, the connectors of one EVSE exclude each other, so the EVSE is the gun.
+        message.Gun ??= connector;
+    }
+
+    private void ReadTransactionInfo(ref Utf8JsonReader reader)
+    {
+        while (reader.NextField(out var name))
+        {
+            if (name.SequenceEqual("transactionId"u8)) Message.TransactionId = reader.Text();
+            else if (name.SequenceEqual("stoppedReason"u8)) Message.StopReason = reader.Text();
+            else if (name.SequenceEqual("idToken"u8)) Message.IdTag = reader.Text();
+            else reader.Skip();
+        }
+    }
+
+    private void ReadEvents(ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    {
+        while (reader.NextObject())
+        {
+            var (component, variable, evse, value, isAlert, isCleared, timeMs) = ("", "", 0, "", false, false, (long?)null);
+            while (reader.NextField(out var name))
+            {
+                var isObject = reader.TokenType == JsonTokenType.StartObject;
+                if (isObject && name.SequenceEqual("component"u8)) (component, evse) = ReadNamed(ref reader);
+                else if (isObject && name.SequenceEqual("variable"u8)) variable = ReadNamed(ref reader).Name;
+                else if (name.SequenceEqual("actualValue"u8)) value = Encoding.UTF8.GetString(reader.Scalar());
+                else if (name.SequenceEqual("trigger"u8)) isAlert = reader.Scalar().SequenceEqual("Alerting"u8);
+                else if (name.SequenceEqual("cleared"u8) && !isObject) isCleared = reader.TokenType == JsonTokenType.True;
+                else if (name.SequenceEqual("timestamp"u8)) timeMs = reader.Time(json);
+                else reader.Skip();
+            }
+
+            var isFlag = variable is "Problem" or "Tripped" or "Overload" or "Fallback";
+            if (!isFlag && !isAlert && !isCleared) continue;
+            var isFault = !isCleared && (!isFlag || value.Equals("true", StringComparison.OrdinalIgnoreCase));
+            Message.Events.Add(new ComponentEvent(evse, $"{component}.{variable}", isFault, timeMs));
+        }
+    }
+
+    private static (string Name, int Evse) ReadNamed(ref Utf8JsonReader reader)
+    {
+        var (text, evse) = ("", 0);
+        while (reader.NextField(out var name))
+        {
+            if (name.SequenceEqual("name"u8)) text = reader.Text();
+            else if (name.SequenceEqual("evse"u8) && reader.TokenType == JsonTokenType.StartObject) evse = ReadEvse(ref reader) ?? 0;
+            else reader.Skip();
+        }
+
+        return (text, evse);
+    }
+
+    private static int? ReadEvse(ref Utf8JsonReader reader)
+    {
+        int? id = null;
+        while (reader.NextField(out var name))
+        {
+            if (name.SequenceEqual("id"u8)) id = reader.GunNumber();
+            else reader.Skip();
+        }
+
+        return id;
+    }
+
+    // OCPP 1.6 chargers send -1 or 0 for a transaction whose id they have not received.
+    private static string TransactionIdOf(ref Utf8JsonReader reader) => reader.Text() is var id && id is "-1" or "0" ? "" : id;
+
+    private static double KwhOf(ReadOnlySpan<byte> wh) => OcppValues.Scale(OcppValues.Number(wh), -3);
+
+    private static TransactionEventType EventTypeOf(ReadOnlySpan<byte> name) =>
+        name.SequenceEqual("Started"u8) ? TransactionEventType.Started : name.SequenceEqual("Ended"u8) ? TransactionEventType.Ended : TransactionEventType.Updated;
+
+    private string? FindMissingField() => Message switch
+    {
+        { Action: OcppAction.StartTransaction or OcppAction.StatusNotification, Gun: null } => "connectorId or evseId",
+        { Action: OcppAction.MeterValues, Gun: null, TransactionId: "" } => "connectorId or evseId",
+        { Action: OcppAction.StatusNotification, Status: "" } => "status",
+        { Action: OcppAction.TransactionEvent, TransactionId: "" } => "transactionInfo.transactionId",
+        _ => null,
+    };
+}

@@ -1,0 +1,242 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Records.Lenient;
+using Analytics.Actors.Core.Records.Ocpp;
+using Analytics.Actors.Core.Transforms;
+using Analytics.Actors.Core.Windows.Devices;
+using Newtonsoft.Json.Linq;
+
+namespace Analytics.Actors.Core.Routing;
+
+/// <summary>
+/// Splits the records of one Kafka topic for all of its derived readers. The items of all readers are grouped by the station or device that they go to,
+/// so one record gives one event per station. A failure affects only its own reader. Not thread-safe.
+/// </summary>
+internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax)
+{
+    private static readonly FieldLocator StationOfEntry = new([LookupReader.StationField]);
+    private static readonly FieldLocator Wrapped = new(["frame", "action", "payload"]);
+
+    private readonly Transform?[] transforms = [.. source.Readers.Select(reader => reader.Transform is { } text ? new Transform(text) : null)];
+
+    // The readers as they split the result of their transform, which has no layers to unwrap.
+    private readonly TopicConfiguration[] ofResults = [.. source.Readers.Select(reader => reader with { Unwrap = [] })];
+    private readonly SplitRecord own = new();
+    private readonly List<string> topics = [];
+    private SplitRecord into = null!;
+
+    // The document of the last value that was parsed. Most readers of a source unwrap the same value.
+    private (ReadOnlyMemory<byte> Value, JObject Document)? parsed;
+
+    /// <summary>A bit for each of the first 64 readers that has items in the last record. Further readers share the last bit.</summary>
+    public ulong ReadersWithItems { get; private set; }
+
+    public IEnumerable<TopicConfiguration> ReadersOf(ulong bits) => source.Readers.Where((_, index) => (bits & BitOf(index)) != 0);
+
+    /// <summary>The declaration or device window of the item or rejection with this index in the last record.</summary>
+    public string TopicAt(int index) => topics[index];
+
+    /// <summary>Splits a record for all readers.</summary>
+    /// <param name="only">For a replayed dead letter, the one reader to split it for; otherwise null.</param>
+    public void Split(in LogRecord record, SplitRecord result, TopicConfiguration? only = null)
+    {
+        Begin(result);
+        for (var index = 0; index < source.Readers.Count; index++)
+        {
+            var (reader, itemCount) = (source.Readers[index], result.Items.Count);
+            if (only is not null && !ReferenceEquals(reader, only)) continue;
+            if (record.Encoded?.Failure is { } undecodable) RejectRecord(reader, record, undecodable);
+            else if (!record.HasValue) Remove(reader, record);
+            else Read(index, record);
+            if (result.Items.Count > itemCount) ReadersWithItems |= BitOf(index);
+        }
+
+        parsed = null;
+        result.Finish(null);
+    }
+
+    /// <summary>Splits the item of a replayed dead letter. The item is the result of a transform, an item of an OCPP view, or an OCPP frame.</summary>
+    public void SplitItem(TopicConfiguration topic, ReadOnlyMemory<byte> item, string station, SplitRecord result)
+    {
+        Begin(result);
+        var index = source.Readers.ToList().FindIndex(reader => reader.Name == topic.Name || reader.OcppViews.Contains(topic));
+        ReadersWithItems = BitOf(index);
+        RecordSplitter.SplitItem(topic, item, own);
+        var isFrame = topic.Ocpp is not null && station.Length > 0 && ItemKind(item) == JsonTokenType.StartArray;
+        if (isFrame || (station.Length > 0 && own.Rejected is [{ Reason.Code: "no-id" }] && !topic.IsDeviceWindow))
+            Add(isFrame ? source.Readers[index] : topic, Encoding.UTF8.GetBytes(station), item);
+        else
+            AddAll(topic.Ocpp is not null && Wrapped.First(item.Span).IsPresent ? source.Readers[index] : topic, default);
+        result.Finish(null);
+    }
+
+    private static ulong BitOf(int index) => 1UL << Math.Min(index, 63);
+
+    private static JsonTokenType ItemKind(ReadOnlyMemory<byte> json) => JsonScanner.Kind(JsonScanner.At(json.Span, JsonScanner.SkipSpace(json.Span, 0)));
+
+    private void Begin(SplitRecord result)
+    {
+        (into, ReadersWithItems, parsed) = (result, 0, null);
+        result.Clear(source.Topic.Scope == TopicScope.Global);
+        topics.Clear();
+    }
+
+    private void Read(int index, in LogRecord record)
+    {
+        var reader = source.Readers[index];
+        var content = reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value) : Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax);
+        if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
+        else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
+        else if (transforms[index] is { } transform) ReadTransformed(index, transform, record, content);
+        else if (reader.OcppViews.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String) ReadFrame(reader, record, content.Value);
+        else SplitValue(ofResults[index], record, content);
+    }
+
+    private void ReadTransformed(int index, Transform transform, in LogRecord record, Unwrapping.Content content)
+    {
+        var reader = source.Readers[index];
+        if (content.Value.Length > Transform.ValueBytesMax)
+        {
+            RejectRecord(reader, record, new Rejection("too-large", $"The value exceeds the limit of {Transform.ValueBytesMax} bytes for a transform."));
+            return;
+        }
+
+        if (DocumentOf(record, content.Value) is not { } document)
+        {
+            RejectRecord(reader, record, Unwrapping.Explain(reader, record.Value, recordBytesMax) ?? JsonFaults.FindSyntaxError(content.Value.Span)
+                ?? new Rejection("not-json", "The value is not valid JSON."));
+            return;
+        }
+
+        try
+        {
+            var result = transform.Evaluate(document, record.Value.Length + content.Value.Length);
+            // A condition that is false selects nothing, like null.
+            if (result is JArray list) foreach (var nothing in list.Where(IsNothing).ToList()) nothing.Remove();
+            if (IsNothing(result) || result is JArray { Count: 0 }) Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+            else if (reader.OcppViews.Count > 0 && result is JArray { First: JValue }) ReadFrame(reader, record, JsonTokens.Serialize(result));
+            else SplitValue(ofResults[index], record, content with { Value = JsonTokens.Serialize(result) });
+        }
+        catch (TransformException failure)
+        {
+            RejectRecord(reader, record, new Rejection("transform-failed", $"The transform of {NameOf(reader)} failed: {failure.Message}. Expression: {reader.Transform}"));
+        }
+
+        static bool IsNothing(JToken token) => token is JValue { Value: null or false };
+    }
+
+    private JObject? DocumentOf(in LogRecord record, ReadOnlyMemory<byte> value)
+    {
+        if (parsed is var (known, document) && known.Equals(value)) return document;
+        var json = value.Span.StartsWith("\uFEFF"u8) ? value[3..] : value;
+        var token = JsonTokens.Parse(json.Span) ?? (LenientReader.Read(json, ValueSchema.Any) is { } repaired ? JsonTokens.Parse(repaired.Span) : null);
+        parsed = token is null ? null : (value, RecordDocument.ForTransform(record, token));
+        return parsed?.Document;
+    }
+
+    private void SplitValue(TopicConfiguration reader, in LogRecord record, Unwrapping.Content content)
+    {
+        RecordSplitter.Split(reader, content.Value, own, recordBytesMax, record.Key ?? default);
+        if (content.Removes) own.ConvertToRemoval();
+        // If the expression yields no id, a replay must evaluate the corrected expression, so the dead letter holds the record.
+        if (own is { Events: [], Rejected: [var first, ..] } && (reader.Transform is not null || first.Form == RejectedForm.Record))
+        {
+            var result = reader.Transform is null ? "" : $" The transform of {NameOf(reader)} returned {JsonText.Display(content.Value.Span)}.";
+            RejectRecord(reader, record, first.Reason with { Detail = first.Reason.Detail + result });
+            return;
+        }
+
+        AddAll(reader, record.Key ?? default);
+    }
+
+    private void AddAll(TopicConfiguration reader, ReadOnlyMemory<byte> key)
+    {
+        var isLookup = reader is { IsDeviceWindow: true, Lookup: not null };
+        var owner = isLookup && RecordKey.Station(reader, key) is { } id ? Encoding.UTF8.GetString(id.Span) : "";
+        foreach (ref readonly var part in CollectionsMarshal.AsSpan(own.Events))
+        {
+            if (own.IsRemoval) AddRemoval(reader, part.Station);
+            foreach (var item in own.ItemsOf(part))
+            {
+                if (isLookup) AddEntry(reader, part.Station, item, owner);
+                else if (reader.OcppViews.Count > 0) AddWrapped(reader, part.Station, item);
+                else Add(reader, part.Station, item);
+            }
+        }
+
+        if (own is { IsRemoval: true, IsGlobal: true }) AddRemoval(reader, default);
+        if (owner.Length > 0 && own.Events.Select(part => part.StationText).Where(device => device != owner).ToList() is [_, ..] listed)
+            Add(reader, Encoding.UTF8.GetBytes(owner), LookupItems.Listing(listed));
+        foreach (var rejected in own.Rejected) Reject(reader, rejected with { Form = RejectedForm.Item });
+    }
+
+    private void AddEntry(TopicConfiguration lookup, ReadOnlyMemory<byte> device, ReadOnlyMemory<byte> item, string owner)
+    {
+        var found = StationOfEntry.First(item.Span);
+        ReadOnlySpan<byte> station = default;
+        var problem = !found.IsPresent ? "The field is absent. Set it to null to remove an entry."
+            : found.HasValue ? StationIds.Read(found.Of(item.Span), found.Kind, out station) : null;
+        if (problem is null) Add(lookup, device, LookupItems.Assignment(StationIds.InCase(Encoding.UTF8.GetString(station), lookup.IdCase), owner));
+        else Reject(lookup, new RejectedItem(0, new Rejection("invalid-id", $"{LookupReader.StationField}: {problem}"), item));
+    }
+
+    private void ReadFrame(TopicConfiguration protocol, in LogRecord record, ReadOnlyMemory<byte> frame)
+    {
+        if (RecordKey.Station(protocol, record.Key ?? default) is { } charger) Add(protocol, charger, Unquoted(frame));
+        else RejectRecord(protocol, record, new Rejection("no-id",
+            "The record key does not name the charger. Key the topic by charger, or add a \"transform\" that returns {charger: ..., frame: ...}."));
+    }
+
+    private void AddWrapped(TopicConfiguration protocol, ReadOnlyMemory<byte> charger, ReadOnlyMemory<byte> item)
+    {
+        Span<JsonSlice> found = stackalloc JsonSlice[3];
+        Wrapped.TryLocate(item.Span, found);
+        if (found[0].HasValue) Add(protocol, charger, Unquoted(found[0].Of(item)));
+        else if (found[1].HasValue && found[2].HasValue)
+            Add(protocol, charger, (byte[])[.. "[2,\"\","u8, .. found[1].Of(item.Span), (byte)',', .. Unquoted(found[2].Of(item)).Span, (byte)']']);
+        else Reject(protocol, new RejectedItem(0, new Rejection(OcppReader.InvalidCode,
+            "The item is not an OCPP-J frame, and has neither the field \"frame\" nor the fields \"action\" and \"payload\"."), item) { Station = charger });
+    }
+
+    // Gateways often store the text of a WebSocket message as a JSON string.
+    private static ReadOnlyMemory<byte> Unquoted(ReadOnlyMemory<byte> json) =>
+        ItemKind(json) == JsonTokenType.String && JsonTokens.Parse(json.Span) is JValue { Value: string { Length: > 0 } text } ? Encoding.UTF8.GetBytes(text) : json;
+
+    private void Remove(TopicConfiguration reader, in LogRecord record)
+    {
+        if (reader.Scope == TopicScope.Global) AddRemoval(reader, default);
+        else if (RecordKey.Station(reader, record.Key ?? default) is { } id) AddRemoval(reader, id);
+        else Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+    }
+
+    // The tombstone of one device must not clear the window that it shares with the other devices of its station.
+    private void AddRemoval(TopicConfiguration reader, ReadOnlyMemory<byte> id)
+    {
+        if (reader.OcppViews.Count > 0 || reader is { Lookup: not null, IsDeviceWindow: false })
+            Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+        else
+            Add(reader, id, default);
+    }
+
+    private void Add(TopicConfiguration reader, ReadOnlyMemory<byte> station, ReadOnlyMemory<byte> item)
+    {
+        into.Add(topics.Count, station, item);
+        topics.Add(reader.Name);
+    }
+
+    private void RejectRecord(TopicConfiguration reader, in LogRecord record, Rejection reason) =>
+        Reject(reader, new RejectedItem(0, reason, RecordDocument.ForDeadLetter(record), RejectedForm.Record));
+
+    private void Reject(TopicConfiguration reader, RejectedItem rejected)
+    {
+        into.Rejected.Add(rejected with { Index = topics.Count });
+        topics.Add(NameOf(reader));
+    }
+
+    // Users know an OCPP protocol by its first view.
+    private static string NameOf(TopicConfiguration reader) => reader.OcppViews is [var view, ..] ? view.Name : reader.Name;
+}

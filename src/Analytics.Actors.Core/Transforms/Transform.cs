@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using DevLab.JmesPath;
+using DevLab.JmesPath.Expressions;
+using Newtonsoft.Json.Linq;
+
+namespace Analytics.Actors.Core.Transforms;
+
+/// <summary>A parsed JMESPath expression with a work limit. It is not thread-safe, because the library keeps variable scopes in the parsed tree.</summary>
+internal sealed partial class Transform
+{
+    public const int LengthMax = 8192;
+
+    /// <summary>The size limit of a record value. Its parsed form takes about 30 times as much memory.</summary>
+    public const int ValueBytesMax = 4 * 1024 * 1024;
+
+    private readonly WorkBudget budget = new();
+    private readonly JmesPathExpression expression;
+
+    /// <exception cref="TransformException">The expression is invalid. The message names the position.</exception>
+    public Transform(string text)
+    {
+        var library = new JmesPath();
+        TransformFunctions.Register(library.FunctionRepository, budget);
+        try
+        {
+            expression = MeteredExpression.Wrap(library.Parse(text), budget);
+        }
+        catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
+        {
+            throw new TransformException(DescribeSyntaxError(text, cause.Message), cause);
+        }
+    }
+
+    /// <param name="recordBytes">The size of the record, which determines the work limit.</param>
+    /// <exception cref="TransformException">The evaluation has failed or has exceeded the work limit.</exception>
+    public JToken Evaluate(JToken input, int recordBytes)
+    {
+        budget.Reset(recordBytes);
+        try
+        {
+            return expression.Transform(input).AsJToken();
+        }
+        // The library throws plain Exception for all errors.
+        catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
+        {
+            throw new TransformException(WithoutPrefix(cause.GetBaseException().Message), cause);
+        }
+    }
+
+    private static string DescribeSyntaxError(string text, string message)
+    {
+        if (SyntaxError().Match(message) is { Success: true } syntax)
+        {
+            var (line, column) = (Number(syntax.Groups[1]), Number(syntax.Groups[2]));
+            var near = syntax.Groups[3].Value;
+            if (near.Length == 0) return $"the expression ends unexpectedly at position {text.Length + 1}";
+            return $"syntax error at position {text.Split('\n').Take(line - 1).Sum(before => before.Length + 1) + column + 1}, near '{near}'";
+        }
+
+        // For other errors, the library names only the function or nothing, so locate the function or else the first literal.
+        var name = FunctionName().Match(message).Groups[1].Value;
+        var place = Regex.Match(text, name.Length > 0 ? $@"\b{name}\s*\(" : "[`'\"]");
+        return $"error at position {place.Index + 1}: {WithoutPrefix(message)}";
+
+        static int Number(Group digits) => int.Parse(digits.ValueSpan, CultureInfo.InvariantCulture);
+    }
+
+    private static string WithoutPrefix(string message) => message.Replace("Error: ", "", StringComparison.Ordinal).TrimEnd('.');
+
+    [GeneratedRegex(@"^Error\((\d+), (\d+)\): syntax, near '(.*)'\.$", RegexOptions.Singleline)]
+    private static partial Regex SyntaxError();
+
+    [GeneratedRegex(@"(?:function named|the function) (\w+)")]
+    private static partial Regex FunctionName();
+}

@@ -1,0 +1,39 @@
+using DevLab.JmesPath.Expressions;
+using Newtonsoft.Json.Linq;
+
+namespace Analytics.Actors.Core.Transforms;
+
+/// <summary>
+/// Limits the work of one evaluation. It counts evaluation steps and copied data instead of time or memory, because every node must reach the same
+/// verdict for a record. One unit is about one character.
+/// </summary>
+internal sealed class WorkBudget
+{
+    private const int UnitsPerValue = 16;
+    private const long UnitsPerRecord = 1_000_000, UnitsPerRecordByte = 24;
+    private long remaining;
+
+    public void Reset(int recordBytes) => remaining = UnitsPerRecord + UnitsPerRecordByte * recordBytes;
+
+    /// <exception cref="TransformException">The budget is exhausted.</exception>
+    public void Spend(long units)
+    {
+        if ((remaining -= units) < 0)
+            throw new TransformException("the expression copies or scans too much data for this record. Avoid large values inside projections");
+    }
+
+    public void Spend(JmesPathArgument value)
+    {
+        if (!value.IsProjection) Spend(value.Token);
+        else foreach (var element in value.Projection) Spend(element);
+    }
+
+    private void Spend(JToken token)
+    {
+        Spend(UnitsPerValue + (token is JValue { Value: string text } ? text.Length : 0));
+        for (var child = (token as JContainer)?.First; child is not null; child = child.Next) Spend(child);
+    }
+}
+
+/// <summary>An expression is invalid, or its evaluation has failed. The message is a fragment without a final period.</summary>
+internal sealed class TransformException(string message, Exception? cause = null) : Exception(message, cause);

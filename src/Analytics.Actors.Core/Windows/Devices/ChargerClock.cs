@@ -1,0 +1,48 @@
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Windows.Devices;
+
+/// <summary>
+/// Detects a wrong charger clock by comparing message times with record timestamps. An old time alone is no evidence, because chargers queue messages
+/// while they are offline. A clock is wrong if it is ahead of the record, if it was never set, or if it has jumped far back.
+/// </summary>
+internal static class ChargerClock
+{
+    private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs, DayMs = 24 * HourMs;
+    private const long ToleranceMs = 5 * MinuteMs, QueueMaxMs = 30 * DayMs, ZoneStepMs = 15 * MinuteMs;
+
+    // Chargers without a battery-backed clock start at a date such as 1970, 2000 or 2013.
+    private static readonly long SetFromMs = new DateTimeOffset(2015, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
+
+    /// <summary>Returns what must be added to the times of a message.</summary>
+    /// <param name="timeMs">The newest time in the message.</param>
+    /// <param name="isChanged">Set if the state has changed, which happens rarely.</param>
+    public static long OffsetOf(ChargerState state, long timeMs, long recordMs, ref bool isChanged)
+    {
+        var offsetMs = Math.Abs(recordMs - timeMs) <= ToleranceMs ? 0
+            : state.ClockOffsetMs != 0 && recordMs - (timeMs + state.ClockOffsetMs) is >= -ToleranceMs and <= QueueMaxMs ? state.ClockOffsetMs
+            : IsWrong(state, timeMs, recordMs) ? Rounded(recordMs - timeMs) : 0;
+        var hourMs = Math.Max(state.NewestHourMs, LocalClock.Floor(timeMs + offsetMs, HourMs));
+        var backlogMs = recordMs - (timeMs + offsetMs) > HourMs ? LocalClock.Floor(recordMs, MinuteMs) : state.BacklogMinuteMs;
+        isChanged |= (offsetMs, hourMs, backlogMs) != (state.ClockOffsetMs, state.NewestHourMs, state.BacklogMinuteMs);
+        (state.ClockOffsetMs, state.NewestHourMs, state.BacklogMinuteMs) = (offsetMs, hourMs, backlogMs);
+        return offsetMs;
+    }
+
+    /// <summary>True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.</summary>
+    public static bool IsSendingBacklog(ChargerState state, long recordMs) =>
+        recordMs - state.BacklogMinuteMs < 2 * MinuteMs && recordMs - state.NewestHourMs > 2 * HourMs;
+
+    private static bool IsWrong(ChargerState state, long timeMs, long recordMs) =>
+        timeMs > recordMs || (recordMs - timeMs > 365 * DayMs && timeMs < SetFromMs)
+        // A clock that was right at the previous message cannot have a queue that is this old.
+        || (state.NewestHourMs - timeMs > QueueMaxMs && recordMs - state.NewestHourMs < DayMs && recordMs - state.BacklogMinuteMs > DayMs);
+
+    // Local time that is labelled as UTC is off by a multiple of 15 minutes. The remainder is the delay of the message.
+    private static long Rounded(long offsetMs)
+    {
+        var nearestMs = LocalClock.Floor(offsetMs + ZoneStepMs / 2, ZoneStepMs);
+        return Math.Abs(offsetMs - nearestMs) <= MinuteMs ? nearestMs : LocalClock.Floor(offsetMs, 1_000);
+    }
+}

@@ -1,0 +1,66 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Core.Windows.Devices;
+
+/// <summary>Identifies the record that an item of a device came from.</summary>
+internal readonly record struct ItemOrigin(SourcePartition Source, long Offset, int Index, long TimestampMs)
+{
+    public static ItemOrigin Of(HeldItem held) => new(new SourcePartition(held.Source, held.Incarnation, held.Partition), held.Offset, held.Index, held.TimestampMs);
+
+    public HeldItem Hold(string topic, ReadOnlySpan<byte> item, long nowMs) => new()
+    {
+        Topic = topic, Item = ByteString.CopyFrom(item), Source = Source.Topic, Incarnation = Source.Incarnation, Partition = Source.Partition,
+        Offset = Offset, Index = Index, TimestampMs = TimestampMs, HeldMs = nowMs,
+    };
+}
+
+/// <summary>Receives what the windows of one device produce. The bytes of an item are valid only during the call.</summary>
+internal interface IDeviceOutput
+{
+    /// <summary>The id of the device.</summary>
+    string Device { get; }
+
+    /// <summary>Returns the declaration with this name, or null if the pipeline no longer has it.</summary>
+    TopicConfiguration? FindTopic(string name);
+
+    /// <summary>Takes an item of a declaration whose station is not determined yet.</summary>
+    void Emit(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin);
+
+    /// <summary>Sends an item to a station, or to another device.</summary>
+    void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin);
+
+    /// <summary>Writes a dead letter.</summary>
+    void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin);
+}
+
+/// <summary>
+/// State that belongs to a device instead of a station. A device is an actor like a station, in the shard of its own id, so this state is checkpointed,
+/// passivated and resharded like any window. It never becomes part of a module input.
+/// </summary>
+internal abstract class DeviceWindow(WindowContext context) : TopicWindow(context)
+{
+    public sealed override long? NewestTimeMs => null;
+
+    /// <summary>When a held item is due, or <see cref="Times.DueTimes.Never"/>.</summary>
+    public abstract long DueMs { get; }
+
+    /// <summary>Takes one item of a record. Returns false if the item was skipped because nothing needs it.</summary>
+    public abstract bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs);
+
+    /// <summary>Delivers or rejects the held items that are due.</summary>
+    public abstract void TimePassed(IDeviceOutput output, long nowMs);
+
+    public sealed override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs) =>
+        throw new InvalidOperationException($"{Topic.Name} is the window of a device and takes no station events.");
+
+    public sealed override bool Expire(long nowMs) => false;
+
+    protected sealed override InputFragment? ShapeCore() => null;
+
+    /// <summary>Returns a copy of a JSON object with another field in front.</summary>
+    public static byte[] WithField(ReadOnlySpan<byte> field, ReadOnlySpan<byte> item) =>
+        [(byte)'{', .. field, (byte)',', .. item[(item.IndexOf((byte)'{') + 1)..]];
+}

@@ -1,0 +1,191 @@
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Shaping;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Core.Windows.Devices;
+
+/// <summary>
+/// The entry of one device in a lookup, and the items that wait for it. An item goes to the station that the device belonged to at the timestamp of
+/// its record, or else to the next station that it was assigned to.
+/// </summary>
+/// <remarks>Invariant: every item is forwarded, held or rejected, and only one of these.</remarks>
+/// <seealso cref="LookupItems"/>
+internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context)
+{
+    private const int AssignmentsMax = 16, ListedMax = 100_000;
+
+    // A table changes only with the pipeline, which does not wake passivated devices.
+    private const long TableCheckMs = 30_000;
+
+    private LookupState state = new();
+    private long checkedMs;
+
+    public override bool IsEmpty => state.Assignments.Count + state.Held.Count + state.Routes.Count + state.Listed.Count == 0;
+    public override long SizeBytes => state.CalculateSize();
+
+    public override long DueMs => state.Held is not [var oldest, ..] ? DueTimes.Never
+        : Math.Min(oldest.HeldMs + Lookup.HoldMs, Lookup.Entries is null ? DueTimes.Never : Math.Max(checkedMs, oldest.HeldMs) + TableCheckMs);
+
+    public int HeldCount => state.Held.Count;
+
+    private LookupConfiguration Lookup => Topic.Lookup!;
+
+    /// <summary>Returns the station for a record with this timestamp, or null if the device has no entry for it.</summary>
+    public string? StationAt(string device, long timestampMs)
+    {
+        if (Lookup.Entries is { } table) return table.GetValueOrDefault(device);
+        var assignments = state.Assignments;
+        var index = assignments.Count - 1;
+        while (index > 0 && assignments[index].FromMs > timestampMs) index--;
+        for (index = Math.Max(index, 0); index < assignments.Count; index++)
+            if (assignments[index].Station.Length > 0) return assignments[index].Station;
+        return null;
+    }
+
+    /// <summary>Forwards an item of a declaration to the device's station, or holds it.</summary>
+    public void Route(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
+    {
+        if (StationAt(output.Device, origin.TimestampMs) is { } station)
+        {
+            // The table may have received the entry since the timer last fired. Earlier items go first.
+            if (Lookup.Entries is not null) Release(output);
+            Forward(station, topic, item, origin, output);
+            return;
+        }
+
+        state.Held.Add(origin.Hold(topic.Name, item, nowMs));
+        Context.Times.Warn().Held++;
+        IsDirty = true;
+        while (state.Held.Count > Lookup.HoldItems) RejectOldest($"More than {Lookup.HoldItems} items were waiting for it", output);
+    }
+
+    public override bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
+    {
+        var entry = LookupItems.Read(item);
+        if (entry.Listed.Count > 0) List(entry.Listed);
+        else if (item.IsEmpty) RemoveAll(origin, output);
+        else if (!entry.IsConditional || state.Assignments.LastOrDefault()?.Owner == entry.Owner) Assign(entry.Station, entry.Owner, origin.TimestampMs);
+        Release(output);
+        return true;
+    }
+
+    public override void TimePassed(IDeviceOutput output, long nowMs)
+    {
+        checkedMs = nowMs;
+        Release(output);
+        while (state.Held is [var oldest, ..] && oldest.HeldMs + Lookup.HoldMs <= nowMs)
+            RejectOldest($"The item waited for {DurationText.Of(Lookup.HoldMs)}", output);
+    }
+
+    internal void Restore(LookupState stored) => state = stored;
+
+    internal override void LimitTimers(long nowMs)
+    {
+        checkedMs = Math.Min(checkedMs, nowMs);
+        foreach (var held in state.Held) held.HeldMs = Math.Min(held.HeldMs, nowMs);
+    }
+
+    private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Lookup = state }.ToByteArray());
+
+    private void Assign(string station, string owner, long fromMs)
+    {
+        var assignments = state.Assignments;
+        var index = assignments.Count;
+        while (index > 0 && assignments[index - 1].FromMs > fromMs) index--;
+        if (index == 0 ? station.Length == 0 && assignments.Count == 0 : assignments[index - 1].Station == station && assignments[index - 1].Owner == owner) return;
+        assignments.Insert(index, new AssignmentState { FromMs = fromMs, Station = station, Owner = owner });
+        if (assignments.Count > AssignmentsMax) assignments.RemoveAt(0);
+        IsDirty = true;
+    }
+
+    private void List(IReadOnlyList<string> devices)
+    {
+        var all = state.Listed.Union(devices, StringComparer.Ordinal).ToList();
+        if (all.Count == state.Listed.Count) return;
+        state.Listed.Clear();
+        state.Listed.AddRange(all.TakeLast(ListedMax));
+        IsDirty = true;
+    }
+
+    // A tombstone names only its key, which is either a device or the owner of a list of devices.
+    private void RemoveAll(in ItemOrigin origin, IDeviceOutput output)
+    {
+        Assign("", "", origin.TimestampMs);
+        foreach (var device in state.Listed) output.Forward(device, Topic, LookupItems.Removal(output.Device), origin);
+        IsDirty |= state.Listed.Count > 0;
+        state.Listed.Clear();
+    }
+
+    private void Release(IDeviceOutput output)
+    {
+        if (state.Held.Count == 0) return;
+        var waiting = state.Held.ToList();
+        state.Held.Clear();
+        foreach (var held in waiting)
+        {
+            if (output.FindTopic(held.Topic) is { } topic && StationAt(output.Device, held.TimestampMs) is { } station)
+                Forward(station, topic, held.Item.Span, ItemOrigin.Of(held), output);
+            else
+                state.Held.Add(held);
+        }
+
+        IsDirty |= state.Held.Count < waiting.Count;
+    }
+
+    private void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output)
+    {
+        if (topic.Grid is not { IsSampled: true }) output.Forward(station, topic, item, origin);
+        else IsDirty |= SeriesRoutes.Forward(state.Routes, station, topic, topic.TimeZone ?? Context.Clock, item, origin, output);
+    }
+
+    private void RejectOldest(string why, IDeviceOutput output)
+    {
+        var held = state.Held[0];
+        state.Held.RemoveAt(0);
+        IsDirty = true;
+        var detail = $"Lookup \"{Lookup.Name}\" has no entry for device \"{output.Device}\". {why}. Add the entry, then replay this dead letter.";
+        output.Reject(held.Topic, new Rejection("unknown-device", detail), held.Item.Memory, ItemOrigin.Of(held));
+    }
+}
+
+/// <summary>Writes and reads the items that a <see cref="LookupWindow"/> receives. An empty item is a tombstone of the device's id.</summary>
+internal static class LookupItems
+{
+    /// <summary>Assigns the device to a station, or removes its entry if the station is empty.</summary>
+    /// <param name="owner">The key of the lookup record.</param>
+    public static byte[] Assignment(string station, string owner) => Write("assign", [station, owner]);
+
+    /// <summary>Removes the entry if it still comes from a record with this key.</summary>
+    public static byte[] Removal(string owner) => Write("remove", [owner]);
+
+    /// <summary>Tells the actor of a record key which devices the record has assigned.</summary>
+    public static byte[] Listing(IEnumerable<string> devices) => Write("list", devices);
+
+    public static (string Station, string Owner, bool IsConditional, IReadOnlyList<string> Listed) Read(ReadOnlyMemory<byte> item)
+    {
+        List<string> words = [];
+        for (var reader = new Utf8JsonReader(item.Span); !item.IsEmpty && reader.Read();)
+            if (reader.TokenType == JsonTokenType.String) words.Add(reader.GetString()!);
+        return words switch
+        {
+            ["assign", var station, var owner] => (station, owner, false, []),
+            ["remove", var owner] => ("", owner, true, []),
+            ["list", .. var devices] => ("", "", false, devices),
+            _ => ("", "", false, []),
+        };
+    }
+
+    private static byte[] Write(string operation, IEnumerable<string> arguments)
+    {
+        var list = new JsonBuilder().StartList();
+        foreach (var word in arguments.Prepend(operation)) list.Value(JsonBuilder.Quote(word));
+        return list.EndList().ToArray();
+    }
+}

@@ -1,0 +1,132 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Ocpp;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Samples;
+
+namespace Analytics.Actors.Core.Windows.Devices;
+
+/// <summary>Writes the items of the OCPP views, with the fields of the default topics. The instance is shared by all chargers of a shard.</summary>
+internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
+{
+    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly byte[] PhaseField = Encoding.UTF8.GetBytes(SampleLayout.PhaseField);
+
+    private readonly ArrayBufferWriter<byte> buffer = new();
+    private readonly TopicConfiguration[][] byView = [.. Enum.GetValues<OcppView>().Select(kind => views.Where(view => view.Ocpp == kind).ToArray())];
+
+    public OcppReader Reader { get; } = new();
+
+    /// <summary>The number of items written so far.</summary>
+    public long Count { get; private set; }
+
+    public bool IncludesIdTag { get; } = views.Any(view => view.IncludesIdTag);
+
+    /// <summary>The interval at which an idle gun is reported. It is at most 15 minutes, so that it never spans two periods in any time zone.</summary>
+    public long AliveIntervalMs { get; } = views.Select(view => view.PeriodMs).OfType<long>().Append(15 * 60_000).Min();
+
+    private Utf8JsonWriter Writer => field ??= new Utf8JsonWriter(buffer, Writing);
+
+    public void Power(string gun, in MeterReading reading, SamplePhase phase, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Power])
+        {
+            var json = Begin(output);
+            json.WriteString("gunNo"u8, GunName(view, gun, output));
+            json.WriteNumber("sendTime"u8, reading.TimeMs);
+            WriteNumber("energyKwh"u8, reading.EnergyKwh);
+            WriteNumber("powerKw"u8, reading.PowerKw);
+            if (phase != SamplePhase.None) json.WriteNumber(PhaseField, (int)phase);
+            End(view, origin, output);
+        }
+    }
+
+    public void Session(TransactionState session, LocalClock clock, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Sessions])
+        {
+            var json = Begin(output);
+            json.WriteString("hostCode"u8, output.Device);
+            json.WriteString("transactionSerialNo"u8, session.Id.Length > 0 ? session.Id : FormattableString.Invariant($"{session.Gun}-{session.StartMs}"));
+            json.WriteString("gunNo"u8, GunName(view, session.Gun, output));
+            WriteLocal("startChargeTime"u8, session.StartMs, clock);
+            WriteLocal("endChargeTime"u8, session.StopMs, clock);
+            WriteLocal("sendTime"u8, session.StopMs, clock);
+            if (session is { HasStartKwh: true, HasStopKwh: true } && session.StopKwh >= session.StartKwh)
+                WriteNumber("chargedEnergy"u8, Math.Round(session.StopKwh - session.StartKwh, 6));
+            if (session.StopReason.Length > 0) json.WriteString("stopReason"u8, session.StopReason);
+            if (view.IncludesIdTag && session.IdTag.Length > 0) json.WriteString("idTag"u8, session.IdTag);
+            End(view, origin, output);
+        }
+    }
+
+    public void Status(string gun, string status, long timeMs, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Status])
+        {
+            Begin(output).WriteString("sendTime"u8, DateTime.UnixEpoch.AddMilliseconds(timeMs));
+            WriteList("gunNo"u8, [GunName(view, gun, output)]);
+            WriteList("hostCode"u8, [output.Device]);
+            WriteList("status"u8, [status]);
+            End(view, origin, output);
+        }
+    }
+
+    public void Errors(IEnumerable<FaultState> faults, in ItemOrigin origin, IDeviceOutput output)
+    {
+        var active = faults.Where(fault => fault.Code.Length > 0).ToLookup(fault => fault.Gun.Length > 0, fault => fault.Code);
+        foreach (var view in byView[(int)OcppView.Errors])
+        {
+            Begin(output).WriteString("hostCode"u8, output.Device);
+            WriteList("hostError"u8, active[false].Distinct().Order(StringComparer.Ordinal));
+            WriteList("terminalError"u8, active[true].Distinct().Order(StringComparer.Ordinal));
+            End(view, origin, output);
+        }
+    }
+
+    private static string GunName(TopicConfiguration view, string gun, IDeviceOutput output) => view.Lookup is null ? gun : $"{output.Device}/{gun}";
+
+    // The charger is part of every item, so that a dead letter of the item can be replayed.
+    private Utf8JsonWriter Begin(IDeviceOutput output)
+    {
+        buffer.ResetWrittenCount();
+        Writer.Reset();
+        Writer.WriteStartObject();
+        Writer.WriteString(OcppPresets.ChargerField, output.Device);
+        return Writer;
+    }
+
+    private void End(TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output)
+    {
+        Writer.WriteEndObject();
+        Writer.Flush();
+        Count++;
+        output.Emit(view, buffer.WrittenSpan, origin);
+    }
+
+    // Formatting a decimal is several times as fast as finding the shortest form of a double.
+    private void WriteNumber(ReadOnlySpan<byte> name, double value)
+    {
+        if (Math.Abs(value) < 1e12) Writer.WriteNumber(name, (decimal)value);
+    }
+
+    private void WriteLocal(ReadOnlySpan<byte> name, long utcMs, LocalClock clock)
+    {
+        Span<byte> text = stackalloc byte[19];
+        EventTime.FormatLocal(clock.ToLocalMs(utcMs), false, text);
+        Writer.WriteString(name, text);
+    }
+
+    private void WriteList(ReadOnlySpan<byte> name, IEnumerable<string> values)
+    {
+        Writer.WriteStartArray(name);
+        foreach (var value in values) Writer.WriteStringValue(value);
+        Writer.WriteEndArray();
+    }
+}

@@ -1,0 +1,206 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>Irregular readings of a counter. The numbers index persisted counts.</summary>
+internal enum CounterAnomaly { Glitch = 0, Reset = 1, Jump = 2 }
+
+/// <summary>
+/// Computes one <see cref="Aggregation"/> of one key from its samples in time order. The result depends only on that sequence, and so not on the
+/// order in which the samples arrived.
+/// </summary>
+internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
+{
+    public const int AnomalyKinds = 3;
+    private const double HourMs = 3_600_000;
+
+    private PeriodCells cells = new(0, []);
+    private long previousMs, suspectMs, coveredMs;
+
+    // NaN means that there is none. A suspect is a counter reading that the next reading will either confirm or expose as a glitch.
+    private double previous = double.NaN, suspect = double.NaN, beforeReset = double.NaN;
+    private double peakRate;
+    private long[] anomalies = [];
+
+    public ReadOnlySpan<long> Anomalies => anomalies;
+
+    /// <summary>True if the last sample is a state that still holds.</summary>
+    public bool HoldsState => Kind == SeriesKind.State && !double.IsNaN(previous);
+
+    public long SizeBytes => 120 + cells.Values.Length * sizeof(double);
+
+    private SeriesKind Kind => definition.Sampling.Kind;
+    private SeriesAggregate Aggregate => definition.Sampling.Aggregate;
+
+    public Aggregator Clone()
+    {
+        var copy = (Aggregator)MemberwiseClone();
+        copy.cells = cells.Clone();
+        return copy;
+    }
+
+    /// <summary>Takes the next sample.</summary>
+    /// <param name="isIdle">True if the sample was taken between two transactions.</param>
+    public void Add(in Sample sample, ReadOnlySpan<double> values, bool isIdle, in Periods periods)
+    {
+        var (timeMs, value) = (sample.TimeMs, values[definition.Column]);
+        if (!double.IsNaN(value) && !isIdle)
+        {
+            if (Kind == SeriesKind.Delta) AddDelta(timeMs, value, definition.LengthColumn < 0 ? 0 : values[definition.LengthColumn], periods);
+            else if (Kind == SeriesKind.Counter) AddReading(timeMs, value, sample.Phase == SamplePhase.Start, periods);
+            else AddLevel(timeMs, value, periods);
+        }
+
+        // Any message shows that the charger is alive, so the period is 0 kW unless a measurement says otherwise.
+        if (layout.TracksTransactions && Aggregate == SeriesAggregate.Mean && sample.Phase != SamplePhase.End) AddTo(periods.IndexOf(timeMs), 0, periods);
+    }
+
+    /// <summary>Ends the current run of samples at this time. Nothing is held or interpolated beyond it.</summary>
+    public void Interrupt(long timeMs, in Periods periods)
+    {
+        if (Kind == SeriesKind.Counter) ConfirmSuspect(periods);
+        else HoldUntil(timeMs, periods);
+        (previous, beforeReset) = (double.NaN, double.NaN);
+    }
+
+    /// <summary>Extends the last value of a gauge or state to this time.</summary>
+    public void HoldUntil(long timeMs, in Periods periods)
+    {
+        if (double.IsNaN(previous) || Kind is not (SeriesKind.Gauge or SeriesKind.State)) return;
+        var untilMs = Kind == SeriesKind.Gauge ? Math.Min(timeMs, previousMs + definition.Sampling.MaxGapMs) : timeMs;
+        Cover(previousMs, untilMs, previous, periods);
+    }
+
+    /// <summary>The value of a period in the module input, or NaN.</summary>
+    public double ValueOf(long period, in Periods periods) => Aggregate switch
+    {
+        SeriesAggregate.Rate => cells[period] * HourMs / periods.LengthOf(period),
+        SeriesAggregate.Share => cells[period] / periods.LengthOf(period),
+        SeriesAggregate.Mean when layout.CountsGapsAsZero => cells[period] / periods.LengthOf(period),
+        _ => cells[period],
+    };
+
+    /// <summary>Moves the cells to the periods of another time zone.</summary>
+    public void Rebase(in Periods from, in Periods to) => cells = new PeriodCells(to.IndexOf(from.StartOf(cells.First)), [.. cells.Values]);
+
+    public AggregationState Save(in Periods periods) => new()
+    {
+        FirstPeriodMs = periods.StartOf(cells.First), Cells = { cells.Values.ToArray() }, PreviousMs = previousMs, Previous = previous,
+        SuspectMs = suspectMs, Suspect = suspect, PeakRate = peakRate, BeforeReset = beforeReset, CoveredMs = coveredMs, Anomalies = { anomalies },
+    };
+
+    public void Restore(AggregationState state, in Periods periods)
+    {
+        cells = new PeriodCells(periods.IndexOf(state.FirstPeriodMs), [.. state.Cells]);
+        (previousMs, previous, suspectMs, suspect) = (state.PreviousMs, state.Previous, state.SuspectMs, state.Suspect);
+        (peakRate, beforeReset, coveredMs, anomalies) = (state.PeakRate, state.BeforeReset, state.CoveredMs, [.. state.Anomalies]);
+    }
+
+    private void AddDelta(long timeMs, double amount, double lengthMs, in Periods periods)
+    {
+        if (lengthMs > 0) Cover(timeMs, timeMs + (long)lengthMs, amount / lengthMs, periods);
+        else AddTo(periods.IndexOf(timeMs), amount, periods);
+    }
+
+    private void AddLevel(long timeMs, double value, in Periods periods)
+    {
+        HoldUntil(timeMs, periods);
+        (previousMs, previous) = (timeMs, value);
+        Combine(periods.IndexOf(timeMs), value, 0, periods);
+    }
+
+    private void AddReading(long timeMs, double reading, bool isStart, in Periods periods)
+    {
+        if (!double.IsNaN(suspect) && IsPlausible(previousMs, previous, timeMs, reading))
+        {
+            Count(CounterAnomaly.Glitch);
+            suspect = double.NaN;
+        }
+
+        ConfirmSuspect(periods);
+        // A register that was zero for several readings and then returns to its level has not been reset.
+        if (previous == 0 && reading >= beforeReset && RateOf(reading, timeMs - previousMs) > 10 * peakRate && peakRate > 0) previous = beforeReset;
+        if (reading > 0) beforeReset = double.NaN;
+
+        if (IsPlausible(previousMs, previous, timeMs, reading))
+        {
+            Grow(previousMs, timeMs, reading - previous, periods);
+        }
+        else if (!double.IsNaN(previous) && !isStart)
+        {
+            (suspectMs, suspect) = (timeMs, reading);
+            return;
+        }
+
+        (previousMs, previous) = (timeMs, reading);
+    }
+
+    // After a reset, the new reading is growth from zero if the counter has grown about that fast before. Otherwise another meter was installed.
+    private void ConfirmSuspect(in Periods periods)
+    {
+        if (double.IsNaN(suspect)) return;
+        var isReset = suspect < previous;
+        Count(isReset ? CounterAnomaly.Reset : CounterAnomaly.Jump);
+        var isFromZero = suspect > 0 && suspect < previous / 2 && RateOf(suspect, suspectMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
+        Grow(previousMs, suspectMs, isFromZero ? suspect : 0, periods);
+        (beforeReset, previousMs, previous, suspect) = (isReset ? previous : double.NaN, suspectMs, suspect, double.NaN);
+    }
+
+    private bool IsPlausible(long fromMs, double from, long toMs, double to) => to >= from && RateOf(to - from, toMs - fromMs) <= definition.RateMax;
+
+    // The floor keeps the resolution of a meter from looking like a jump between two close readings.
+    private double RateOf(double increase, long ms) => increase * HourMs / Math.Max(ms, layout.TracksTransactions ? 60_000 : 1_000);
+
+    private void Grow(long fromMs, long toMs, double increase, in Periods periods)
+    {
+        var rate = RateOf(increase, toMs - fromMs);
+        peakRate = Math.Max(peakRate, rate);
+        if (Aggregate == SeriesAggregate.Max) Cover(fromMs, toMs, rate, periods);
+        else if (toMs > fromMs) Cover(fromMs, toMs, increase / (toMs - fromMs), periods);
+        else if (increase > 0) AddTo(periods.IndexOf(toMs - 1), increase, periods);
+    }
+
+    private void Cover(long fromMs, long untilMs, double level, in Periods periods)
+    {
+        if (untilMs <= fromMs) return;
+        for (var period = Math.Max(periods.IndexOf(fromMs), periods.First); periods.StartOf(period) is var startMs && startMs < untilMs; period++)
+            Combine(period, level, Math.Min(untilMs, periods.StartOf(period + 1)) - Math.Max(fromMs, startMs), periods);
+    }
+
+    // Accounts for a level that holds for some time within one period.
+    private void Combine(long period, double level, long ms, in Periods periods)
+    {
+        if (period < periods.First) return;
+        ref var cell = ref cells.At(period, periods.First);
+        var isFirst = double.IsNaN(cell);
+        switch (Aggregate)
+        {
+            case SeriesAggregate.Max:
+                cell = isFirst ? level : Math.Max(cell, level);
+                break;
+            case SeriesAggregate.Min:
+                cell = isFirst ? level : Math.Min(cell, level);
+                break;
+            case SeriesAggregate.Last:
+                cell = level;
+                break;
+            case SeriesAggregate.Mean when !layout.CountsGapsAsZero:
+                coveredMs = (isFirst ? 0 : coveredMs) + ms;
+                cell = coveredMs == ms ? level : cell + (level - cell) * ms / coveredMs;
+                break;
+            default:
+                cell = (isFirst ? 0 : cell) + level * ms;
+                break;
+        }
+    }
+
+    private void AddTo(long period, double amount, in Periods periods) => Combine(period, amount, 1, periods);
+
+    // The array is replaced, because a clone shares it.
+    private void Count(CounterAnomaly anomaly)
+    {
+        anomalies = anomalies.Length == 0 ? new long[AnomalyKinds] : [.. anomalies];
+        anomalies[(int)anomaly]++;
+    }
+}

@@ -1,0 +1,49 @@
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>Numbers the periods of an axis, and limits computations to the periods from <paramref name="First"/> on.</summary>
+internal readonly record struct Periods(PeriodAxis Axis, long First = long.MinValue)
+{
+    public long IndexOf(long utcMs) => LocalClock.Floor(Axis.Of(utcMs), Axis.PeriodMs) / Axis.PeriodMs;
+
+    public long StartOf(long period) => Axis.UtcMs(period * Axis.PeriodMs);
+
+    public long LengthOf(long period) => StartOf(period + 1) - StartOf(period);
+
+    /// <summary>The start of the period that contains the time.</summary>
+    public long Floor(long utcMs) => StartOf(IndexOf(utcMs));
+}
+
+/// <summary>One number per period, for a range of periods that grows on demand. NaN means that a period has no value.</summary>
+internal struct PeriodCells(long first, double[] values)
+{
+    public readonly long First => first;
+
+    public readonly ReadOnlySpan<double> Values => values;
+
+    public readonly double this[long period] => period >= first && period - first < values.Length ? values[period - first] : double.NaN;
+
+    public readonly PeriodCells Clone() => new(first, [.. values]);
+
+    /// <summary>Returns the cell of a period for writing.</summary>
+    /// <param name="keptFrom">Cells before this period are dropped when the range has to grow.</param>
+    public ref double At(long period, long keptFrom)
+    {
+        if (period < first || period - first >= values.Length) Grow(period, keptFrom);
+        return ref values[period - first];
+    }
+
+    private void Grow(long period, long keptFrom)
+    {
+        var isUnused = values.Length == 0 || first + values.Length <= keptFrom;
+        var (from, until) = isUnused ? (period, period + 1) : (Math.Min(Math.Max(first, keptFrom), period), Math.Max(first + values.Length, period + 1));
+        var spare = 1 + (until - from) / 8;
+        if (!isUnused && period < first) from = Math.Max(keptFrom, from - spare);
+        else until += spare;
+
+        var grown = new double[until - from];
+        for (var index = 0; index < grown.Length; index++) grown[index] = this[from + index];
+        (first, values) = (from, grown);
+    }
+}

@@ -1,0 +1,148 @@
+using System.Buffers.Binary;
+using Analytics.Actors.Core.Windows.Grids;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>
+/// Encodes and decodes a sequence of samples without loss. Each sample is stored as its difference from the previous one, so a regular meter reading
+/// takes three bytes. The format is persisted.
+/// </summary>
+/// <remarks>
+/// A sample begins with a header byte: the phase (3 bits), the form of the time (2 bits), and flags for an id, for absent values and for values that
+/// are stored in full. A value is an integer with a number of decimals, or else a raw double.
+/// </remarks>
+internal sealed class SampleCodec(int width)
+{
+    private const int PhaseMask = 7, SameStep = 0, StepInSeconds = 8, StepInMs = 16, StepMask = 24, HasId = 32, HasAbsent = 64, HasFull = 128;
+    private const int DecimalsMax = 9, RawDouble = 15;
+
+    private readonly (long Integer, int Decimals)[] previous = new (long, int)[width];
+    private long timeMs, stepMs;
+
+    /// <summary>An upper bound for the encoded size of one sample.</summary>
+    public int BytesMax => 32 + 12 * width;
+
+    /// <summary>Starts a new sequence.</summary>
+    public void Reset(long epochMs = 0)
+    {
+        (timeMs, stepMs) = (epochMs, 0);
+        Array.Clear(previous);
+    }
+
+    /// <summary>Returns the number of bytes written.</summary>
+    public int Write(in Sample sample, ReadOnlySpan<double> values, Span<byte> bytes)
+    {
+        var (at, header, step) = (1, (int)sample.Phase, sample.TimeMs - timeMs);
+        if (step != stepMs)
+        {
+            var isSeconds = (step - stepMs) % 1000 == 0;
+            header |= isSeconds ? StepInSeconds : StepInMs;
+            WriteSigned(isSeconds ? (step - stepMs) / 1000 : step - stepMs, bytes, ref at);
+        }
+
+        (timeMs, stepMs) = (sample.TimeMs, step);
+        if (sample.Id != 0)
+        {
+            header |= HasId;
+            BinaryPrimitives.WriteInt64LittleEndian(bytes[at..], sample.Id);
+            at += sizeof(long);
+            WriteSigned(sample.VersionMs - timeMs, bytes, ref at);
+        }
+
+        for (var column = 0; column < width; column++)
+            header |= double.IsNaN(values[column]) ? HasAbsent : IsDecimal(values[column], previous[column].Decimals, out _) ? 0 : HasFull;
+        if ((header & HasAbsent) != 0)
+        {
+            bytes.Slice(at, (width + 7) / 8).Clear();
+            for (var column = 0; column < width; column++) bytes[at + column / 8] |= (byte)(double.IsNaN(values[column]) ? 1 << column % 8 : 0);
+            at += (width + 7) / 8;
+        }
+
+        for (var column = 0; column < width; column++)
+            if (!double.IsNaN(values[column])) WriteValue(values[column], ref previous[column], (header & HasFull) != 0, bytes, ref at);
+        bytes[0] = (byte)header;
+        return at;
+    }
+
+    /// <summary>Decodes the sample at <paramref name="at"/>, advances that position, and appends the sample to the list.</summary>
+    public void Read(ReadOnlySpan<byte> bytes, ref int at, SampleList into)
+    {
+        int header = bytes[at++];
+        if ((header & StepMask) != SameStep) stepMs += ReadSigned(bytes, ref at) * ((header & StepMask) == StepInSeconds ? 1000 : 1);
+        var sample = new Sample(timeMs += stepMs, (SamplePhase)(header & PhaseMask));
+        if ((header & HasId) != 0)
+        {
+            var id = BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
+            at += sizeof(long);
+            sample = sample with { Id = id, VersionMs = timeMs + ReadSigned(bytes, ref at) };
+        }
+
+        var absent = (header & HasAbsent) == 0 ? [] : bytes.Slice(at, (width + 7) / 8);
+        at += absent.Length;
+        var values = into.Add(sample);
+        for (var column = 0; column < width; column++)
+        {
+            if (absent.IsEmpty || (absent[column / 8] >> column % 8 & 1) == 0)
+                values[column] = ReadValue(ref previous[column], (header & HasFull) != 0, bytes, ref at);
+        }
+    }
+
+    /// <summary>Decodes a whole sequence and appends it to the list.</summary>
+    public void ReadAll(ReadOnlySpan<byte> bytes, SampleList into)
+    {
+        Reset();
+        for (var at = 0; at < bytes.Length;) Read(bytes, ref at, into);
+    }
+
+    public static void WriteSigned(long value, Span<byte> bytes, ref int at)
+    {
+        var rest = (ulong)((value << 1) ^ (value >> 63));
+        for (; rest >= 0x80; rest >>= 7) bytes[at++] = (byte)(rest | 0x80);
+        bytes[at++] = (byte)rest;
+    }
+
+    public static long ReadSigned(ReadOnlySpan<byte> bytes, ref int at)
+    {
+        var value = 0UL;
+        for (var shift = 0; ; shift += 7)
+        {
+            var next = bytes[at++];
+            value |= (ulong)(next & 0x7F) << shift;
+            if (next < 0x80) return (long)(value >> 1) ^ -(long)(value & 1);
+        }
+    }
+
+    private static void WriteValue(double value, ref (long Integer, int Decimals) previous, bool isFull, Span<byte> bytes, ref int at)
+    {
+        // The number of decimals only grows, so that 12.3 after 12.345 needs no full value.
+        var decimals = previous.Decimals;
+        var integer = 0L;
+        while (decimals <= DecimalsMax && !IsDecimal(value, decimals, out integer)) decimals++;
+        if (decimals > DecimalsMax)
+        {
+            bytes[at++] = RawDouble;
+            BinaryPrimitives.WriteDoubleLittleEndian(bytes[at..], value);
+            at += sizeof(double);
+            return;
+        }
+
+        if (isFull) bytes[at++] = (byte)decimals;
+        WriteSigned(isFull ? integer : integer - previous.Integer, bytes, ref at);
+        previous = (integer, decimals);
+    }
+
+    private static double ReadValue(ref (long Integer, int Decimals) previous, bool isFull, ReadOnlySpan<byte> bytes, ref int at)
+    {
+        var decimals = isFull ? bytes[at++] : previous.Decimals;
+        if (decimals == RawDouble) return BinaryPrimitives.ReadDoubleLittleEndian(bytes[((at += sizeof(double)) - sizeof(double))..]);
+        previous = (ReadSigned(bytes, ref at) + (isFull ? 0 : previous.Integer), decimals);
+        return previous.Integer / GridNumber.PowerOf(decimals);
+    }
+
+    private static bool IsDecimal(double value, int decimals, out long integer)
+    {
+        var scaled = Math.Round(value * GridNumber.PowerOf(decimals));
+        integer = (long)scaled;
+        return Math.Abs(scaled) < 1e15 && scaled / GridNumber.PowerOf(decimals) == value;
+    }
+}

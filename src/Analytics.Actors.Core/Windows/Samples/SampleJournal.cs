@@ -1,0 +1,82 @@
+using System.Text;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>
+/// The samples that a window has accepted since its last snapshot, so that a checkpoint need not rewrite the window. The journal has several levels,
+/// each stored in its own row. A full level is appended to the next one, and a new snapshot replaces all levels when the last one is full.
+/// </summary>
+internal sealed class SampleJournal
+{
+    /// <summary>The size limit of each level in bytes. The values minimize the bytes written per sample for a snapshot of about 80 KB.</summary>
+    private static readonly int[] Capacities = [128, 700, 3_200, 9_000];
+
+    private readonly byte[][] levels = [.. Capacities.Select(_ => Array.Empty<byte>())];
+    private int changedLevels;
+
+    public static int LevelCount => Capacities.Length;
+
+    /// <summary>True if the next checkpoint must write a snapshot. Samples are not journaled until then.</summary>
+    public bool NeedsSnapshot { get; private set; } = true;
+
+    /// <summary>The time that the times of entries are relative to.</summary>
+    public long EpochMs { get; private set; }
+
+    public long SizeBytes => levels.Sum(level => (long)level.Length);
+
+    public byte[] this[int level] => levels[level];
+
+    public void Add(string key, in Sample sample, ReadOnlySpan<double> values, SampleBuffers buffers)
+    {
+        if (NeedsSnapshot) return;
+        buffers.Codec.Reset(EpochMs);
+        var encoded = buffers.Encoded.AsSpan(0, buffers.Codec.Write(sample, values, buffers.Encoded));
+        Span<byte> prefix = stackalloc byte[5 + SampleReader.KeyBytesMax];
+        var length = 0;
+        SampleCodec.WriteSigned(Encoding.UTF8.GetByteCount(key), prefix, ref length);
+        length += Encoding.UTF8.GetBytes(key, prefix[length..]);
+        levels[0] = [.. levels[0], .. prefix[..length], .. encoded];
+        for (var level = 0; levels[level].Length > Capacities[level]; level++)
+        {
+            if (level == LevelCount - 1) RequireSnapshot();
+            else (levels[level + 1], levels[level], changedLevels) = ([.. levels[level + 1], .. levels[level]], [], Math.Max(changedLevels, level + 2));
+        }
+    }
+
+    public void RequireSnapshot()
+    {
+        NeedsSnapshot = true;
+        Array.Fill(levels, []);
+    }
+
+    /// <summary>Starts an empty journal after a snapshot.</summary>
+    public void Restart(long epochMs) => (NeedsSnapshot, EpochMs, changedLevels) = (false, epochMs, LevelCount);
+
+    /// <summary>Returns how many levels, counted from the first, have changed since the last call.</summary>
+    public int TakeChangedLevels()
+    {
+        (var changed, changedLevels) = (changedLevels, 0);
+        return changed;
+    }
+
+    /// <summary>Restores the levels, and returns the key of each entry, oldest first. The samples of the entries are appended to the list.</summary>
+    public List<string> Restore(long epochMs, IEnumerable<byte[]> stored, SampleCodec codec, SampleList into)
+    {
+        (NeedsSnapshot, EpochMs) = (false, epochMs);
+        stored.ToArray().CopyTo(levels, 0);
+        List<string> keys = [];
+        foreach (var level in Enumerable.Reverse(levels))
+        {
+            for (var at = 0; at < level.Length;)
+            {
+                var length = (int)SampleCodec.ReadSigned(level, ref at);
+                keys.Add(Encoding.UTF8.GetString(level, at, length));
+                at += length;
+                codec.Reset(epochMs);
+                codec.Read(level, ref at, into);
+            }
+        }
+
+        return keys;
+    }
+}

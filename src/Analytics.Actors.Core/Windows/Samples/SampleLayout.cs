@@ -1,0 +1,120 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Json;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>One stored value of a sample. Series that read the same field in the same way share a column.</summary>
+/// <param name="IsSpanLength">True if the column holds the length of a delta's span in milliseconds, and <paramref name="Path"/> is its end.</param>
+internal sealed record SampleColumn(string Signature, string Path, FieldSelection Series, bool IsKeyed, bool IsSpanLength)
+{
+    public SeriesKind Kind { get; } = Series.Sampling?.Kind ?? SeriesKind.Value;
+
+    /// <summary>The <c>max</c> of a counter limits its rate, so it does not apply to readings.</summary>
+    public NumberRules? Numbers { get; } = Series is { Sampling.Kind: SeriesKind.Counter, Numbers: { } rules } ? rules with { Max = null } : Series.Numbers;
+
+    public byte[][] States { get; } = [.. (Series.Sampling?.States ?? []).Select(Encoding.UTF8.GetBytes)];
+    public byte[]? Default { get; } = Series.Default is null ? null : Encoding.UTF8.GetBytes(Series.Default);
+}
+
+/// <summary>One way of turning a column into a value per period.</summary>
+/// <param name="LengthColumn">The column with the span length of a delta, or -1.</param>
+/// <param name="RateMax">The highest plausible increase of a counter per hour.</param>
+internal sealed record Aggregation(string Signature, int Column, int LengthColumn, SeriesSampling Sampling, bool IsKeyed, double RateMax);
+
+/// <summary>A series of the module input. A period takes the value of the first aggregation that has one.</summary>
+internal sealed record SampledSeries(int[] Aggregations, bool IsKeyed);
+
+/// <summary>What a sampled grid reads from items and computes from them. It is compiled once per topic.</summary>
+internal sealed class SampleLayout
+{
+    /// <summary>The item fields with which devices pass a <see cref="SamplePhase"/> and a handover between stations.</summary>
+    public const string PhaseField = "_phase", HandoverField = "_handover";
+
+    private static readonly ConditionalWeakTable<TopicConfiguration, SampleLayout> Known = new();
+    private readonly List<SampleColumn> columns = [];
+    private readonly List<Aggregation> aggregations = [];
+
+    private SampleLayout(TopicConfiguration topic)
+    {
+        var grid = topic.Grid!;
+        Series = [.. grid.KeyedSeries.Select(series => Add(series, true)), .. grid.RowSeries.Select(series => Add(series, false))];
+        (Columns, Aggregations) = ([.. columns], [.. aggregations]);
+        HasCounter = columns.Exists(column => column.Kind == SeriesKind.Counter);
+        HasState = columns.Exists(column => column.Kind == SeriesKind.State);
+        TracksTransactions = topic.Ocpp == OcppView.Power;
+        HoldMs = TracksTransactions ? 1 : aggregations.Max(aggregation => aggregation.Sampling switch
+        {
+            { Kind: SeriesKind.Counter } or { Kind: SeriesKind.Delta, Until: not null } => 0,
+            { Kind: SeriesKind.Gauge } gauge => gauge.MaxGapMs,
+            _ => 1,
+        });
+        CountsGapsAsZero = topic.Fill == FillStrategy.Zero || TracksTransactions;
+
+        string[] keys = grid.Keys is null ? [] : [.. grid.KeyParts, grid.Keys];
+        Locator = new FieldLocator([PhaseField, HandoverField, topic.TimeField ?? PhaseField, topic.IdField ?? PhaseField, .. keys,
+            .. columns.Select(column => column.Path)]);
+        var slots = Locator.Slots;
+        (PhaseSlot, HandoverSlot, TimeSlot, IdSlot) = (slots[0], slots[1], topic.TimeField is null ? -1 : slots[2], topic.IdField is null ? -1 : slots[3]);
+        (KeySlots, ColumnSlots) = (slots[4..(4 + keys.Length)], slots[(4 + keys.Length)..]);
+    }
+
+    public SampleColumn[] Columns { get; }
+    public Aggregation[] Aggregations { get; }
+
+    /// <summary>The keyed series, then the row series.</summary>
+    public SampledSeries[] Series { get; }
+
+    public bool HasCounter { get; }
+    public bool HasState { get; }
+
+    /// <summary>How far beyond its end a sample describes time. It is 0 for totals, whose sample on a boundary says nothing about the next period.</summary>
+    public long HoldMs { get; }
+
+    /// <summary>True for the OCPP view <c>power</c>, whose samples have a <see cref="SamplePhase"/>.</summary>
+    public bool TracksTransactions { get; }
+
+    /// <summary>True if a mean is taken over the whole period. Otherwise it is taken over the time that samples cover.</summary>
+    public bool CountsGapsAsZero { get; }
+
+    public FieldLocator Locator { get; }
+    public int PhaseSlot { get; }
+    public int HandoverSlot { get; }
+    public int TimeSlot { get; }
+    public int IdSlot { get; }
+
+    /// <summary>The slots of the key's prefixes, followed by the slot of the key.</summary>
+    public int[] KeySlots { get; }
+    public int[] ColumnSlots { get; }
+
+    public static SampleLayout For(TopicConfiguration topic) => Known.GetValue(topic, static topic => new SampleLayout(topic));
+
+    private SampledSeries Add(FieldSelection first, bool isKeyed)
+    {
+        List<int> chain = [];
+        for (var series = first; series is not null; series = series.Sampling?.Fallback)
+        {
+            var sampling = series.Sampling ?? SeriesSampling.None;
+            var signature = FormattableString.Invariant($"{isKeyed} {series.Source} {sampling.Kind} {series.Numbers?.Scale ?? 1} {string.Join('|', sampling.States)}");
+            var column = ColumnOf(new SampleColumn(signature, series.Source, series, isKeyed, false));
+            var length = sampling.Until is { } until ? ColumnOf(new SampleColumn($"{isKeyed} {until} length", until, series, isKeyed, true)) : -1;
+            var added = new Aggregation(
+                $"{columns[column].Signature} {sampling.Aggregate} {sampling.Until}", column, length, sampling, isKeyed, series.Numbers?.Max ?? double.MaxValue);
+            var index = aggregations.FindIndex(known => known.Signature == added.Signature && known.Sampling.MaxGapMs == sampling.MaxGapMs
+                && known.RateMax == added.RateMax);
+            if (index < 0) aggregations.Add(added);
+            chain.Add(index < 0 ? aggregations.Count - 1 : index);
+        }
+
+        return new SampledSeries([.. chain], isKeyed);
+    }
+
+    private int ColumnOf(SampleColumn column)
+    {
+        var index = columns.FindIndex(known => known.Signature == column.Signature
+            && (column.IsSpanLength || (known.Numbers?.ToString() == column.Numbers?.ToString() && known.Series.Default == column.Series.Default)));
+        if (index < 0) columns.Add(column);
+        return index < 0 ? columns.Count - 1 : index;
+    }
+}

@@ -1,0 +1,203 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Records.Lenient;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Validation;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>
+/// Reads the samples of one item: one for each key, and one for the row series. A key and its values may be single values or lists of the same length.
+/// The instance is reused, so its results are valid until the next item.
+/// </summary>
+internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator times)
+{
+    public const int KeyBytesMax = 1024;
+    private const int KeyCacheMax = 1024;
+
+    private readonly SampleLayout layout = SampleLayout.For(topic);
+    private readonly JsonSlice[] found = new JsonSlice[SampleLayout.For(topic).Locator.SlotCount];
+    private readonly List<JsonSlice>?[] lists = new List<JsonSlice>?[SampleLayout.For(topic).Locator.SlotCount];
+    private readonly byte[] keyBytes = new byte[KeyBytesMax];
+    private readonly Dictionary<string, string> knownKeys = new(Utf8Names.Comparer);
+
+    public SampleBuffers Buffers { get; } = new(SampleLayout.For(topic));
+
+    public SampleList Samples { get; } = new(SampleLayout.For(topic).Columns.Length);
+
+    /// <summary>The key of each sample. It is empty for the row series.</summary>
+    public List<string> Keys { get; } = [];
+
+    /// <summary>True if a device has repeated the item because it moved to another station.</summary>
+    public bool IsHandover { get; private set; }
+
+    /// <summary>Returns null, or why the item cannot be used.</summary>
+    public Rejection? Read(ReadOnlySpan<byte> item, long recordMs)
+    {
+        Samples.Clear();
+        Keys.Clear();
+        Array.Clear(lists);
+        if (!layout.Locator.TryLocate(item, found)) return ItemValidator.NotJson;
+        var timeMs = recordMs;
+        if (layout.TimeSlot >= 0 && ReadTime(item, found[layout.TimeSlot], recordMs, ref timeMs) is { } badTime) return badTime;
+
+        IsHandover = found[layout.HandoverSlot].HasValue;
+        var sample = new Sample(timeMs, PhaseOf(item));
+        var keys = layout.KeySlots is [.., var keySlot] ? found[keySlot] : default;
+        var keyCount = !keys.HasValue ? 0 : keys.Kind == JsonTokenType.StartArray ? JsonList.Count(keys.Of(item)) : 1;
+        for (var index = -1; index < keyCount; index++)
+        {
+            var key = "";
+            if (index >= 0 && ReadKey(item, index, keyCount, out key) is { } badKey) return badKey;
+            if (ReadValues(item, Samples.Add(WithId(sample, item, index, recordMs)), timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
+            if (hasValue || sample.Phase == SamplePhase.End || (layout.TracksTransactions && index >= 0)) Keys.Add(key);
+            else Samples.RemoveAt(Samples.Count - 1);
+        }
+
+        return Keys.Count > 0 ? null : CheckHasFields(keyCount);
+    }
+
+    private Rejection? CheckHasFields(int keyCount)
+    {
+        var (hasField, lacksKey) = (false, false);
+        for (var column = 0; column < layout.Columns.Length; column++)
+        {
+            var value = found[layout.ColumnSlots[column]];
+            hasField |= value.IsPresent;
+            lacksKey |= value.HasValue && layout.Columns[column] is { IsKeyed: true, IsSpanLength: false } && keyCount == 0;
+        }
+
+        return lacksKey ? new Rejection("no-values", $"The item has values but no {topic.Grid!.Keys}.")
+            : hasField ? null
+            : new Rejection("no-values", $"The item has none of the expected fields: {string.Join(", ", layout.Columns.Select(c => c.Path).Distinct())}.");
+    }
+
+    // A time that is too far ahead is replaced by the record timestamp, which is the same for every attempt to process the record.
+    private Rejection? ReadTime(ReadOnlySpan<byte> item, JsonSlice slice, long recordMs, ref long timeMs)
+    {
+        if (ItemValidator.ReadTime(item, slice, out var time) is { } invalid) return invalid;
+        if (time is not { } own) return null;
+        timeMs = times.UtcOf(own);
+        if (!times.IsAhead(timeMs)) return null;
+        times.WarnAhead(timeMs);
+        timeMs = recordMs;
+        return null;
+    }
+
+    private SamplePhase PhaseOf(ReadOnlySpan<byte> item)
+    {
+        if (found[layout.HandoverSlot].Of(item).SequenceEqual("\"end\""u8)) return SamplePhase.End;
+        return layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [>= (byte)'1' and <= (byte)'3' and var digit]
+            ? (SamplePhase)(digit - '0') : SamplePhase.None;
+    }
+
+    private Sample WithId(in Sample sample, ReadOnlySpan<byte> item, int index, long recordMs)
+    {
+        if (layout.IdSlot < 0 || !found[layout.IdSlot].HasValue || IsHandover) return sample;
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(TextOf(found[layout.IdSlot].Of(item)), hash);
+        return sample with { Id = (BinaryPrimitives.ReadInt64LittleEndian(hash) + 2L * index) | 1, VersionMs = recordMs };
+    }
+
+    private Rejection? ReadKey(ReadOnlySpan<byte> item, int index, int keyCount, out string key)
+    {
+        key = "";
+        var length = 0;
+        foreach (var slot in layout.KeySlots)
+        {
+            if (ElementOf(item, slot, index, keyCount, isShared: true, out var part) is { } wrongLength) return wrongLength;
+            var text = LenientText.Trim(TextOf(part.Of(item)));
+            if (part.Kind is not (JsonTokenType.String or JsonTokenType.Number) || text.IsEmpty || text.Length > 256 || length + text.Length >= KeyBytesMax)
+                return new Rejection("wrong-type", $"The key {JsonText.Display(part.Of(item))} must be a string or an integer of 1 to 256 bytes.");
+            if (length > 0) keyBytes[length++] = (byte)'/';
+            if (part.Kind == JsonTokenType.Number && text.EndsWith(".0"u8)) text = text[..^2];
+            text.CopyTo(keyBytes.AsSpan(length));
+            length += text.Length;
+        }
+
+        if (knownKeys.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(keyBytes.AsSpan(0, length), out key!)) return null;
+        if (knownKeys.Count == KeyCacheMax) knownKeys.Clear();
+        key = Encoding.UTF8.GetString(keyBytes, 0, length);
+        knownKeys[key] = key;
+        return null;
+    }
+
+    private Rejection? ReadValues(ReadOnlySpan<byte> item, Span<double> values, long timeMs, int index, int keyCount, out bool hasValue)
+    {
+        hasValue = false;
+        for (var at = 0; at < values.Length; at++)
+        {
+            var column = layout.Columns[at];
+            // A handover repeats only the values that carry over in time. An amount would count twice.
+            if (column.IsKeyed != index >= 0 || (IsHandover && column.Kind is SeriesKind.Delta or SeriesKind.Value)) continue;
+            var slice = found[layout.ColumnSlots[at]];
+            if (column.IsKeyed && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength) return wrongLength;
+            var json = slice.IsPresent ? slice.Of(item) : column.IsSpanLength ? [] : column.Default;
+            if (json.IsEmpty || JsonText.IsNull(json)) continue;
+            if ((column.IsSpanLength ? ReadLength(json, column, timeMs, out values[at]) : ReadValue(json, column, out values[at])) is { } invalid) return invalid;
+            hasValue |= !column.IsSpanLength && !double.IsNaN(values[at]);
+        }
+
+        return null;
+    }
+
+    /// <param name="isShared">True if a single value applies to all keys.</param>
+    private Rejection? ElementOf(ReadOnlySpan<byte> item, int slot, int index, int keyCount, bool isShared, out JsonSlice element)
+    {
+        element = found[slot];
+        var list = element.Kind == JsonTokenType.StartArray ? lists[slot] ??= JsonList.Elements(element.Of(item)) : null;
+        if (list is null ? element.HasValue && !isShared && keyCount > 1 : list.Count != keyCount)
+        {
+            var path = Array.IndexOf(layout.ColumnSlots, slot) is >= 0 and var column ? layout.Columns[column].Path : topic.Grid!.Keys!;
+            return ItemValidator.WrongLength(path, list?.Count ?? 1, keyCount);
+        }
+
+        if (list is not null) element = list[index].Shift(element.Start);
+        return null;
+    }
+
+    private Rejection? ReadLength(ReadOnlySpan<byte> json, SampleColumn column, long timeMs, out double lengthMs)
+    {
+        lengthMs = double.NaN;
+        if (!EventTime.TryRead(json, out var until)) return EventTime.IsNone(json) ? null : ItemValidator.BadTime(json);
+        var (firstMs, secondMs) = until.IsUtc ? (until.Ms, until.Ms) : times.Clock.ToUtcCandidates(until.Ms);
+        var untilMs = firstMs >= timeMs ? firstMs : secondMs;
+        lengthMs = untilMs - timeMs;
+        var problem = untilMs < timeMs ? "before the time of the item" : times.IsAhead(untilMs) ? "too far in the future" : null;
+        return problem is null ? null : new Rejection("bad-time", $"{column.Path} is {JsonText.Display(json)}, which is {problem}.");
+    }
+
+    private Rejection? ReadValue(ReadOnlySpan<byte> json, SampleColumn column, out double value)
+    {
+        var kind = JsonScanner.Kind(json[0]);
+        value = double.NaN;
+        if (column.Kind == SeriesKind.State)
+        {
+            if (kind is JsonTokenType.StartArray or JsonTokenType.StartObject) return WindowPlan.WrongType(column.Path, kind, FieldType.Text, json);
+            value = 0;
+            foreach (var state in column.States)
+                if (Ascii.EqualsIgnoreCase(state, LenientText.Trim(TextOf(json))) || TextOf(json).SequenceEqual(state)) value = 1;
+            return null;
+        }
+
+        if (kind == JsonTokenType.String && LenientText.IsPlaceholder(LenientText.Trim(TextOf(json)))) return null;
+        var number = kind == JsonTokenType.Number ? json : kind == JsonTokenType.String ? LenientNumber.Read(TextOf(json)) : default;
+        if (number.IsEmpty) return WindowPlan.WrongType(column.Path, kind, FieldType.Number, json);
+        value = GridNumber.TryRead(number, 0, out var exact) == number.Length ? exact.Value : JsonText.ReadNumber(number, out _);
+        var isBeyond = false;
+        if (column.Numbers is { } rules) value = rules.Apply(value, out isBeyond);
+        // Sums of larger numbers could overflow.
+        if (Math.Abs(value) > 1e100) (value, isBeyond) = (double.NaN, true);
+        if (isBeyond) times.Warn().OutOfRange++;
+        return null;
+    }
+
+    private static ReadOnlySpan<byte> TextOf(ReadOnlySpan<byte> json) => json is [(byte)'"', ..] ? JsonText.Unescape(json) : json;
+}

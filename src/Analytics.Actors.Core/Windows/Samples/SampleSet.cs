@@ -1,0 +1,105 @@
+using Analytics.Actors.Core.Protocol;
+
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>The tracks of a sampled grid, with the index by which a new version of a sample replaces the previous one.</summary>
+internal sealed class SampleSet(SampleBuffers buffers)
+{
+    private Dictionary<long, (SampleTrack Track, Sample Sample)>? byId;
+
+    /// <summary>The tracks by key. Shorter keys come first, so that "2" precedes "10". The row series, if any, are first.</summary>
+    public SortedList<string, SampleTrack> Tracks { get; } = new(KeyOrder.Instance);
+
+    public long SizeBytes => Tracks.Values.Sum(track => track.SizeBytes) + (byId?.Count ?? 0) * 64L;
+
+    /// <summary>Returns false if the sample is a repeat that changes nothing, or an outdated version.</summary>
+    public bool Add(string key, in Sample sample, ReadOnlySpan<double> values)
+    {
+        if (sample.Id != 0 && (byId ??= []).TryGetValue(sample.Id, out var known))
+        {
+            if (known.Sample.VersionMs > sample.VersionMs) return false;
+            known.Track.Recent.Remove(known.Sample);
+        }
+
+        var track = TrackOf(key);
+        if (sample.Id != 0) byId![sample.Id] = (track, sample);
+        return track.Recent.Add(sample, values);
+    }
+
+    /// <summary>Settles old samples, and drops the keys that have no data in the periods. Returns true if a key was dropped.</summary>
+    public bool Settle(long horizonMs, in Periods periods)
+    {
+        var count = Tracks.Count;
+        for (var index = count - 1; index >= 0; index--)
+        {
+            var track = Tracks.GetValueAtIndex(index);
+            track.Settle(horizonMs, periods, id => byId!.Remove(id));
+            if (track.EndsBefore(Math.Min(horizonMs, periods.StartOf(periods.First - 1)))) Tracks.RemoveAt(index);
+        }
+
+        return Tracks.Count < count;
+    }
+
+    public SampleSnapshot Save(long epochMs, in Periods periods)
+    {
+        var snapshot = new SampleSnapshot { EpochMs = epochMs, Columns = { ColumnSignatures }, Aggregations = { AggregationSignatures(periods) } };
+        foreach (var track in Tracks.Values) snapshot.Tracks.Add(track.Save(periods));
+        return snapshot;
+    }
+
+    /// <summary>Restores a snapshot and its journal. Columns and aggregations that the pipeline no longer has are dropped.</summary>
+    public void Restore(SampleSnapshot snapshot, IEnumerable<byte[]> levels, SampleJournal journal, in Periods periods)
+    {
+        var (columns, aggregations) = (ColumnSignatures, AggregationSignatures(periods));
+        var (storedColumns, storedAggregations) = (IndexesIn(snapshot.Columns, columns), IndexesIn(snapshot.Aggregations, aggregations));
+        var (codec, stored, values) = (new SampleCodec(snapshot.Columns.Count), new SampleList(snapshot.Columns.Count), new double[buffers.Width]);
+        foreach (var state in snapshot.Tracks)
+        {
+            TrackOf(state.Key).Restore(state, storedAggregations, periods);
+            foreach (var chunk in state.Chunks) codec.ReadAll(chunk.Span, stored);
+            AddStored(_ => state.Key);
+        }
+
+        var keys = journal.Restore(snapshot.EpochMs, levels, codec, stored);
+        AddStored(index => keys[index]);
+        if (!snapshot.Columns.SequenceEqual(columns) || !snapshot.Aggregations.SequenceEqual(aggregations)) journal.RequireSnapshot();
+
+        void AddStored(Func<int, string> keyOf)
+        {
+            for (var index = 0; index < stored.Count; index++)
+            {
+                for (var column = 0; column < values.Length; column++)
+                    values[column] = storedColumns[column] < 0 ? double.NaN : stored.ValuesOf(index)[storedColumns[column]];
+                Add(keyOf(index), stored[index], values);
+            }
+
+            stored.Clear();
+        }
+    }
+
+    private string[] ColumnSignatures => Array.ConvertAll(buffers.Layout.Columns, column => column.Signature);
+
+    private string[] AggregationSignatures(in Periods periods)
+    {
+        var suffix = FormattableString.Invariant($" {periods.Axis.PeriodMs}");
+        return Array.ConvertAll(buffers.Layout.Aggregations, aggregation =>
+            aggregation.Signature + suffix + (aggregation.Sampling.Aggregate == Pipeline.SeriesAggregate.Mean ? $" {buffers.Layout.CountsGapsAsZero}" : ""));
+    }
+
+    // Two entries can have the same signature, so an entry that has not moved keeps its index.
+    private static int[] IndexesIn(IList<string> stored, string[] current) =>
+        [.. current.Select((signature, index) => index < stored.Count && stored[index] == signature ? index : stored.IndexOf(signature))];
+
+    private SampleTrack TrackOf(string key)
+    {
+        if (!Tracks.TryGetValue(key, out var track)) Tracks.Add(key, track = new SampleTrack(key, buffers));
+        return track;
+    }
+
+    private sealed class KeyOrder : IComparer<string>
+    {
+        public static readonly KeyOrder Instance = new();
+
+        public int Compare(string? left, string? right) => left!.Length != right!.Length ? left.Length - right.Length : string.CompareOrdinal(left, right);
+    }
+}
