@@ -13,6 +13,8 @@ public class ManualCommandTests
     [InlineData("README.md")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
+    [InlineData("docs/ocpp-tutorial.md")]
+    [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
     public async Task The_commands_of_a_page_run_as_printed(string page)
     {
