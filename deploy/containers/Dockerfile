@@ -22,7 +22,7 @@ RUN apt-get update \
     && install -d -m 0750 -o analytics -g analytics /var/lib/analytics \
     && install -d /etc/analytics/modules
 COPY --from=build /program /opt/analytics
-COPY cluster-config/production.json cluster-config/pipeline.json \
+COPY cluster-config/production.json cluster-config/pipeline.json cluster-config/pipeline.ocpp.json \
      cluster-config/node.schema.json cluster-config/pipeline.schema.json /etc/analytics/
 ENV PATH=/opt/analytics:$PATH \
     PYTHONDONTWRITEBYTECODE=1

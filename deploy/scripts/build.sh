@@ -43,5 +43,5 @@ fi
 install -d "$output/deploy"
 cp -r "$root/deploy/scripts" "$root/deploy/systemd" "$output/deploy/"
 cp -r "$root/docs" "$output/docs"
-install -m 0644 "$root"/cluster-config/{production,pipeline,node.schema,pipeline.schema}.json "$output/deploy/"
+install -m 0644 "$root"/cluster-config/{production,pipeline,pipeline.ocpp,node.schema,pipeline.schema}.json "$output/deploy/"
 say "Build written to $output"
