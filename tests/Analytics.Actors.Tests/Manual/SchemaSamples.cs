@@ -6,11 +6,24 @@ internal static class SchemaSamples
     public const string Pipeline = """
         {
           "stationTimeZone": { "topic": "A", "member": "zone" },
+          "lookups": {
+            "sites": { "source": "SITES", "transform": "value.chargers[].{id: id, station: site}", "unwrap": "connect" },
+            "table": { "file": "sites.csv", "entries": { "CP1": "S1", "CP2": 7 }, "hold": "1h" }
+          },
           "topics": {
             "A": { "envelope": [{ "member": "list" }, { "single": "output" }], "shape": { "kind": "fields" }, "window": 3, "fields": [{ "from": "x", "min": 0 }] },
             "B": { "shape": { "kind": "flat" }, "unwrap": ["gzip", "connect"] },
             "C": { "period": "1h", "shape": { "kind": "grid", "times": "t", "rowSeries": [{ "from": "x", "none": [1] }] } },
             "D": {},
+            "E": {
+              "source": "METERS", "transform": "value.samples", "station": { "lookup": "sites", "by": "meter" }, "time": "t", "period": "1h",
+              "id": "sample", "triggers": "period",
+              "shape": { "kind": "grid", "times": "t", "rowSeries": [
+                { "from": "w", "kind": "gauge", "aggregate": "max" }, { "from": "wh", "kind": "counter", "aggregate": "rate" },
+                { "from": "kwh", "kind": "delta", "until": "end" }, { "from": "status", "kind": "state", "in": ["Charging", 3] } ] }
+            },
+            "F": { "source": "FRAMES", "ocpp": "power", "station": { "lookup": "table" } },
+            "G": { "source": "FRAMES", "ocpp": "sessions" },
             "MODULE-OUTPUT-M": {}
           },
           "modules": {

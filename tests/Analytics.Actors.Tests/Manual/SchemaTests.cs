@@ -156,7 +156,7 @@ public sealed class PipelineSchemaTests() : SchemaTests("pipeline", SchemaSample
     private protected override string Read(ConfigurationObject root, ConfigurationProblems problems)
     {
         var pipeline = PipelineReader.Read(root, problems);
-        return JsonSerializer.Serialize(new { pipeline.TimeZone, pipeline.IdCase, pipeline.Topics, pipeline.Modules });
+        return JsonSerializer.Serialize(new { pipeline.TimeZone, pipeline.IdCase, pipeline.Topics, pipeline.DeviceWindows, pipeline.Modules });
     }
 }
 
