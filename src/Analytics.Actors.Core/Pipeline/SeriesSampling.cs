@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 
 namespace Analytics.Actors.Core.Pipeline;
@@ -83,6 +84,8 @@ internal sealed record SeriesSampling(SeriesKind Kind, SeriesAggregate Aggregate
         var entries = value?.List(Form);
         if (value is null) series.ReportMissing("in", $"must be {Form}");
         else if (entries is []) value.Reject($"must be {Form}");
+        foreach (var entry in (entries ?? []).Where(entry => entry.Kind is JsonValueKind.Object or JsonValueKind.Array or JsonValueKind.Null))
+            entry.Reject("must be a string, a number, true or false");
         return [.. (entries ?? []).Select(entry => entry.TryString(out var text) ? text : entry.Element.GetRawText())];
     }
 }

@@ -37,8 +37,8 @@ internal static class SourceGrouping
             {
                 var given = members.Zip(sections).Where(member => member.Second.Has(key)).ToList();
                 var value = valueOf(given.Count > 0 ? given[0].First : members.Find(topic => topic.IsDeviceWindow) ?? members[0]);
-                foreach (var (topic, section) in given)
-                    section.Forbid(key, !Equals(valueOf(topic), value), $"must be the same as in {given[0].Second.Path}, because both read topic \"{group.Key}\"");
+                foreach (var (_, section) in given.Where(member => !Equals(valueOf(member.First), value)))
+                    section.Forbid(key, true, $"must be the same as in {given[0].Second.Path}, because both read topic \"{group.Key}\"");
                 return value;
             }
         }

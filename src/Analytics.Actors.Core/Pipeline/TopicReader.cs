@@ -179,6 +179,8 @@ internal static class TopicReader
         var triggers = section.Find("triggers");
         var onPeriod = triggers is null ? isSampled : triggers.TryString(out var text) && text == "period";
         section.Forbid("triggers", onPeriod && !isSampled, $"\"period\" {NeedsKind}");
+        var isOtherWord = isSampled && !onPeriod && triggers is { Kind: not (JsonValueKind.True or JsonValueKind.False) };
+        section.Forbid("triggers", isOtherWord, "must be \"period\", true or false");
         return topic with
         {
             IdField = section.Find("id") is { } id ? FieldReader.Path(id) : null,
@@ -186,11 +188,11 @@ internal static class TopicReader
             IncludesOpenPeriod = section.Find("openPeriod")?.Flag() ?? false,
             TriggersOnPeriod = onPeriod,
             // A global record concerns every station at once, so it triggers modules only on request.
-            Triggers = onPeriod || (triggers?.Flag() ?? topic.Scope != TopicScope.Global),
+            Triggers = onPeriod || isOtherWord || (triggers?.Flag() ?? topic.Scope != TopicScope.Global),
         };
     }
 
-    // The word "station" says by what, as people write it.
+    // The value "station" is a synonym of true.
     private static bool ReadKeyed(ConfigurationObject section, TopicScope scope, string? outputOf)
     {
         if (section.Find("keyed") is not { } keyed) return false;

@@ -10,6 +10,8 @@ internal static class RecordDocument
 {
     private const string Marker = "aa-record";
 
+    private static ReadOnlySpan<byte> Prefix => "{\"aa-record\":1,"u8;
+
     /// <summary>Returns <c>{key, headers, timestamp, value}</c>. A key that is a JSON object, list or string is parsed; any other key is text.</summary>
     public static JObject ForTransform(in LogRecord record, JToken value)
     {
@@ -24,7 +26,9 @@ internal static class RecordDocument
     /// <summary>Returns the bytes for the dead letter of a whole record. They are the value itself unless the record has a key or headers.</summary>
     public static ReadOnlyMemory<byte> ForDeadLetter(in LogRecord record)
     {
-        if ((record.Key is null && record.Headers is null) || record.Value.Length > DeadLetter.KeptBytesMax) return record.Value;
+        var isUnambiguous = record.Key is null && record.Headers is null && !record.Value.Span.StartsWith(Prefix);
+        // The host decodes a replayed value only if it begins with its schema id.
+        if (isUnambiguous || record.Encoded?.Failure is not null || record.Value.Length > DeadLetter.KeptBytesMax) return record.Value;
         var isText = Utf8.IsValid(record.Value.Span) && !record.Value.Span.Contains((byte)0);
         return JsonTokens.Serialize(new JObject
         {
@@ -36,7 +40,7 @@ internal static class RecordDocument
     /// <summary>Reverses <see cref="ForDeadLetter"/> for a replayed record.</summary>
     public static LogRecord FromDeadLetter(in LogRecord replayed)
     {
-        if (!replayed.Value.Span.StartsWith("{\"aa-record\":1,"u8) || JsonTokens.Parse(replayed.Value.Span) is not JObject saved)
+        if (!replayed.Value.Span.StartsWith(Prefix) || JsonTokens.Parse(replayed.Value.Span) is not JObject saved)
             return replayed with { Key = null, Headers = null };
         return replayed with
         {

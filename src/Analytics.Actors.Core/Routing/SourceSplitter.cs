@@ -92,7 +92,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
         else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
         else if (transforms[index] is { } transform) ReadTransformed(index, transform, record, content);
-        else if (reader.OcppViews.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String) ReadFrame(reader, record, content.Value);
+        else if (reader.OcppViews.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String)
+            ReadFrame(reader, record, content.Value);
         else SplitValue(ofResults[index], record, content);
     }
 
@@ -115,18 +116,21 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         try
         {
             var result = transform.Evaluate(document, record.Value.Length + content.Value.Length);
-            // A condition that is false selects nothing, like null.
-            if (result is JArray list) foreach (var nothing in list.Where(IsNothing).ToList()) nothing.Remove();
-            if (IsNothing(result) || result is JArray { Count: 0 }) Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
-            else if (reader.OcppViews.Count > 0 && result is JArray { First: JValue }) ReadFrame(reader, record, JsonTokens.Serialize(result));
+            var isFrame = reader.OcppViews.Count > 0 && result is JArray { First: JValue first } && !IsNothing(first);
+            // The list may be part of the document that other readers share, so it is copied.
+            if (!isFrame && result is JArray list && list.Any(IsNothing)) result = new JArray(list.Where(item => !IsNothing(item)));
+            if (IsNothing(result)) Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+            else if (isFrame) ReadFrame(reader, record, JsonTokens.Serialize(result));
             else SplitValue(ofResults[index], record, content with { Value = JsonTokens.Serialize(result) });
         }
         catch (TransformException failure)
         {
-            RejectRecord(reader, record, new Rejection("transform-failed", $"The transform of {NameOf(reader)} failed: {failure.Message}. Expression: {reader.Transform}"));
+            var detail = $"The transform of {NameOf(reader)} failed: {failure.Message}. Expression: {reader.Transform}";
+            RejectRecord(reader, record, new Rejection("transform-failed", detail));
         }
 
-        static bool IsNothing(JToken token) => token is JValue { Value: null or false };
+        // "condition && item" returns the condition itself if it is false, so every value that JMESPath treats as false selects nothing.
+        static bool IsNothing(JToken token) => token is JValue { Value: null or false or "" } or JContainer { Count: 0 };
     }
 
     private JObject? DocumentOf(in LogRecord record, ReadOnlyMemory<byte> value)
@@ -204,7 +208,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     // Gateways often store the text of a WebSocket message as a JSON string.
     private static ReadOnlyMemory<byte> Unquoted(ReadOnlyMemory<byte> json) =>
-        ItemKind(json) == JsonTokenType.String && JsonTokens.Parse(json.Span) is JValue { Value: string { Length: > 0 } text } ? Encoding.UTF8.GetBytes(text) : json;
+        ItemKind(json) == JsonTokenType.String && JsonTokens.Parse(json.Span) is JValue { Value: string { Length: > 0 } text }
+            ? Encoding.UTF8.GetBytes(text) : json;
 
     private void Remove(TopicConfiguration reader, in LogRecord record)
     {

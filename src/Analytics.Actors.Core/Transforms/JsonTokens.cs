@@ -37,6 +37,9 @@ internal static class JsonTokens
         return buffer.WrittenMemory;
     }
 
+    /// <summary>Returns a whole number as an integer, because the library treats 4 and 4.0 as different values.</summary>
+    public static JValue NumberOf(double number) => double.IsInteger(number) && Math.Abs(number) <= 1L << 53 ? new JValue((long)number) : new JValue(number);
+
     private static JToken Read(ref Utf8JsonReader reader)
     {
         switch (reader.TokenType)
@@ -62,7 +65,7 @@ internal static class JsonTokens
             case JsonTokenType.Number when reader.ValueSpan.Length <= IntegerDigitsMax && reader.ValueSpan.IndexOfAny(".eE"u8) < 0:
                 return new JValue(BigInteger.Parse(Encoding.ASCII.GetString(reader.ValueSpan), CultureInfo.InvariantCulture));
             case JsonTokenType.Number:
-                return reader.GetDouble();
+                return NumberOf(reader.GetDouble());
             default:
                 return reader.TokenType == JsonTokenType.Null ? JValue.CreateNull() : reader.GetBoolean();
         }
@@ -93,7 +96,6 @@ internal static class JsonTokens
             case JValue { Value: null or double and (double.NaN or double.PositiveInfinity or double.NegativeInfinity) }:
                 writer.WriteNullValue();
                 break;
-            // Arithmetic returns doubles. A whole number is written without a fraction, so that it can serve as an id or a key.
             case JValue { Type: JTokenType.Integer or JTokenType.Float } number:
                 writer.WriteRawValue(Convert.ToString(number.Value, CultureInfo.InvariantCulture)!, skipInputValidation: true);
                 break;

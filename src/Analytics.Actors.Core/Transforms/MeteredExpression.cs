@@ -13,19 +13,16 @@ internal sealed class MeteredExpression(JmesPathExpression inner, WorkBudget bud
     /// <summary>Wraps a node and all nodes below it.</summary>
     /// <remarks>JmesPath.Net has no evaluation hook and no public setters, so the children are replaced by reflection.</remarks>
     /// <exception cref="TransformException">The expression is nested too deeply.</exception>
-    public static JmesPathExpression Wrap(JmesPathExpression node, WorkBudget budget, bool isCopied = true, int depth = 0)
-    {
-        if (depth > DepthMax) throw new TransformException($"the expression is nested more than {DepthMax} levels deep");
-        WrapChildren(node, budget, depth + 1);
-        var metered = new MeteredExpression(node, budget, isCopied);
-        if (node.IsExpressionType) MakeExpressionType(metered);
-        return metered;
-    }
+    /// <exception cref="FormatException">The expression uses a variable that it does not define.</exception>
+    public static JmesPathExpression Wrap(JmesPathExpression root, WorkBudget budget) => Wrap(root, new Scope(budget, []), true, 0);
 
     public override JmesPathArgument Transform(JmesPathArgument argument)
     {
         budget.Spend(UnitsPerStep);
-        var result = inner.Transform(argument);
+        // A projection scans its input even if it selects nothing.
+        if (inner is JmesPathProjection && argument.Token is JContainer scanned) budget.Spend(scanned.Count);
+        if (inner is SliceExpression && argument.Token is JValue) budget.Spend(argument);
+        var result = Normalize(inner.Transform(argument));
         // The library copies a projection whenever it tests it for null.
         if (isCopied || result.IsProjection) budget.Spend(result);
         return result;
@@ -35,7 +32,30 @@ internal sealed class MeteredExpression(JmesPathExpression inner, WorkBudget bud
 
     protected override string Format() => inner.ToString().TrimStart('&');
 
-    private static void WrapChildren(object parent, WorkBudget budget, int depth)
+    // The library keeps explicit nulls in projections, which the specification drops, and returns every result of arithmetic as a double.
+    private static JmesPathArgument Normalize(JmesPathArgument result) =>
+        result.IsProjection ? new JmesPathArgument(result.Projection.Where(element => element.Token?.Type != JTokenType.Null).Select(Normalize))
+        : result.Token is JValue { Value: double number } && double.IsInteger(number) ? new JmesPathArgument(JsonTokens.NumberOf(number))
+        : result;
+
+    private static MeteredExpression Wrap(JmesPathExpression node, Scope scope, bool isCopied, int depth)
+    {
+        if (depth > DepthMax) throw new TransformException($"the expression is nested more than {DepthMax} levels deep");
+        if (node is JmesPathVariableReference && node.ToString().TrimStart('&', '$') is var variable && !scope.Variables.Contains(variable))
+            throw new FormatException($"undefined-variable, the variable ${variable} is not defined");
+        var corrected = node switch
+        {
+            JmesPathSliceProjection slice => new SliceExpression(slice),
+            JmesPathIntegerDivisionExpression division => new FloorDivision(division),
+            _ => node,
+        };
+        if (corrected is not SliceExpression) WrapChildren(corrected, scope, depth + 1);
+        var metered = new MeteredExpression(corrected, scope.Budget, isCopied);
+        if (node.IsExpressionType) MakeExpressionType(metered);
+        return metered;
+    }
+
+    private static void WrapChildren(object parent, Scope scope, int depth)
     {
         var copies = parent is JmesPathMultiSelectList or JmesPathMultiSelectHash or JmesPathFunctionExpression or JmesPathComparison or JmesPathBinding;
         for (var type = parent.GetType(); type is not null; type = type.BaseType)
@@ -45,19 +65,22 @@ internal sealed class MeteredExpression(JmesPathExpression inner, WorkBudget bud
                 switch (field.GetValue(parent))
                 {
                     case JmesPathExpression child:
-                        field.SetValue(parent, Wrap(child, budget, copies, depth));
+                        field.SetValue(parent, Wrap(child, scope, copies, depth));
                         break;
                     case IList<JmesPathExpression> children:
-                        for (var index = 0; index < children.Count; index++) children[index] = Wrap(children[index], budget, copies, depth);
+                        for (var index = 0; index < children.Count; index++) children[index] = Wrap(children[index], scope, copies, depth);
                         break;
                     case IDictionary<string, JmesPathExpression> named:
-                        foreach (var (name, child) in named.ToList()) named[name] = Wrap(child, budget, copies, depth);
+                        foreach (var (name, child) in named.ToList()) named[name] = Wrap(child, scope, copies, depth);
                         break;
                     case IList<JmesPathBinding> bindings:
-                        foreach (var binding in bindings) WrapChildren(binding, budget, depth);
+                        foreach (var binding in bindings) WrapChildren(binding, scope, depth);
+                        scope = scope with { Variables = [.. scope.Variables, .. bindings.Select(binding => binding.Name.TrimStart('$'))] };
                         break;
                 }
             }
         }
     }
+
+    private readonly record struct Scope(WorkBudget Budget, string[] Variables);
 }

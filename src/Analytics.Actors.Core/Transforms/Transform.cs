@@ -14,8 +14,14 @@ internal sealed partial class Transform
     /// <summary>The size limit of a record value. Its parsed form takes about 30 times as much memory.</summary>
     public const int ValueBytesMax = 4 * 1024 * 1024;
 
+    // A cause can quote a value of any size, and must leave room for the expression in a dead letter.
+    private const int CauseLengthMax = 300;
+
     private readonly WorkBudget budget = new();
     private readonly JmesPathExpression expression;
+
+    // All threads share the library's tokens for null, true and false. A container modifies a token that has no parent, but copies any other token.
+    static Transform() => _ = new JArray(JmesPathArgument.Null.Token, JmesPathArgument.True.Token, JmesPathArgument.False.Token);
 
     /// <exception cref="TransformException">The expression is invalid. The message names the position.</exception>
     public Transform(string text)
@@ -44,7 +50,8 @@ internal sealed partial class Transform
         // The library throws plain Exception for all errors.
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
         {
-            throw new TransformException(WithoutPrefix(cause.GetBaseException().Message), cause);
+            var message = WithoutPrefix(cause.GetBaseException().Message);
+            throw new TransformException(message.Length <= CauseLengthMax ? message : $"{message[..CauseLengthMax]} [...]", cause);
         }
     }
 
@@ -58,9 +65,10 @@ internal sealed partial class Transform
             return $"syntax error at position {text.Split('\n').Take(line - 1).Sum(before => before.Length + 1) + column + 1}, near '{near}'";
         }
 
-        // For other errors, the library names only the function or nothing, so locate the function or else the first literal.
-        var name = FunctionName().Match(message).Groups[1].Value;
-        var place = Regex.Match(text, name.Length > 0 ? $@"\b{name}\s*\(" : "[`'\"]");
+        // For other errors, the library reports no position, so locate the function, variable or slice that the message names, or else the first literal.
+        var (function, variable) = (FunctionName().Match(message).Groups[1].Value, VariableName().Match(message).Groups[1].Value);
+        var place = Regex.Match(text, function.Length > 0 ? $@"\b{function}\s*\(" : variable.Length > 0 ? $@"\${variable}\b"
+            : message.Contains("slice", StringComparison.Ordinal) ? @"(?<=:[^:\[]*:\s*)-?0+\s*\]" : "[`'\"]");
         return $"error at position {place.Index + 1}: {WithoutPrefix(message)}";
 
         static int Number(Group digits) => int.Parse(digits.ValueSpan, CultureInfo.InvariantCulture);
@@ -73,4 +81,7 @@ internal sealed partial class Transform
 
     [GeneratedRegex(@"(?:function named|the function) (\w+)")]
     private static partial Regex FunctionName();
+
+    [GeneratedRegex(@"the variable \$(\w+)")]
+    private static partial Regex VariableName();
 }

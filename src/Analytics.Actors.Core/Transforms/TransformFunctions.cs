@@ -4,47 +4,117 @@ using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
-/// <summary>Adds <c>pow</c>, and guards the built-in functions whose result can be much larger than their arguments.</summary>
+/// <summary>Adds <c>pow</c>, limits the built-in functions whose cost can exceed the size of their arguments, and replaces the incorrect ones.</summary>
 internal static class TransformFunctions
 {
+    // A text search compares this many characters for one unit of work.
+    private const int CharactersPerUnit = 16;
+
     public static void Register(IRegisterFunctions functions, WorkBudget budget)
     {
-        functions.Register("pow", new Pow());
         Guard(() => new PadLeftFunction(), args => (long)args[1].Token);
         Guard(() => new PadRightFunction(), args => (long)args[1].Token);
         Guard(() => new JoinFunction(), args => Length(args[0]) * ((JArray)args[1].Token).Count);
-        Guard(() => new ReplaceFunction(), args => (1 + Length(args[0]) / Math.Max(1, Length(args[1]))) * Length(args[2]));
+        Guard(() => new SplitFunction(), args => SearchCost(args) + WorkBudget.UnitsPerValue * Length(args[0]) / Math.Max(1, Length(args[1])));
+        Guard(() => new ContainsFunction(), SearchCost);
+        Guard(() => new FindFirstFunction(), SearchCost);
+        Guard(() => new FindLastFunction(), SearchCost);
+        Guard(() => new TrimFunction(), SearchCost);
+        Guard(() => new TrimLeftFunction(), SearchCost);
+        Guard(() => new TrimRightFunction(), SearchCost);
 
-        void Guard(Func<JmesPathFunction> create, Func<JmesPathFunctionArgument[], long> sizeOf)
+        Add("pow", 2, 2, Pow);
+        // The library reads "$" in a replacement as a regular expression does, and merges nested values.
+        Add("replace", 3, 4, args => Replace(args, budget));
+        Add("merge", 1, int.MaxValue, Merge);
+        // The library converts integers to 32 bits, which fails for times in milliseconds, and cannot find the highest or lowest string.
+        Add("abs", 1, 1, args => args[0].Token is JValue { Value: long integer and > long.MinValue } ? Math.Abs(integer) : Abs(args[0]));
+        Add("sort", 1, 1, args => new JArray(Sorted("sort", args)));
+        Add("sort_by", 2, 2, args => new JArray(Sorted("sort_by", args)));
+        Add("min_by", 2, 2, args => Sorted("min_by", args).FirstOrDefault() ?? JValue.CreateNull());
+        Add("max_by", 2, 2, args => Sorted("max_by", args).LastOrDefault() ?? JValue.CreateNull());
+
+        void Add(string name, int minCount, int maxCount, Func<JmesPathFunctionArgument[], JToken> body) =>
+            functions.Register(name, new Function(name, minCount, maxCount, body));
+
+        // Each call gets a new instance, because the built-in functions keep optional arguments of the previous call in fields.
+        void Guard(Func<JmesPathFunction> create, Func<JmesPathFunctionArgument[], long> costOf)
         {
             var original = create();
-            functions.Register(original.Name, new Guarded(original, create, args => budget.Spend(Math.Max(0, sizeOf(args)))));
+            Add(original.Name, original.MinArgumentCount, original.MaxArgumentCount ?? original.MinArgumentCount, args =>
+            {
+                var function = create();
+                function.Validate(args);
+                budget.Spend(Math.Max(0, costOf(args)));
+                return function.Execute(args);
+            });
         }
     }
 
-    private static long Length(JmesPathFunctionArgument argument) => ((string?)argument.Token)?.Length ?? 0;
-
-    // Each call gets a new instance, because the built-in functions keep optional arguments of the previous call in fields.
-    private sealed class Guarded(JmesPathFunction original, Func<JmesPathFunction> create, Action<JmesPathFunctionArgument[]> charge)
-        : JmesPathFunction(original.Name, original.MinArgumentCount, original.MaxArgumentCount ?? original.MinArgumentCount)
+    private static JToken Pow(JmesPathFunctionArgument[] args)
     {
-        public override JToken Execute(params JmesPathFunctionArgument[] args)
-        {
-            var function = create();
-            function.Validate(args);
-            charge(args);
-            return function.Execute(args);
-        }
+        if (!IsNumber(args[0].Token) || !IsNumber(args[1].Token)) throw WrongType("pow", "two numbers");
+        var result = Math.Pow((double)args[0].Token, (double)args[1].Token);
+        return double.IsFinite(result) ? result : throw new TransformException("not-a-number, the result of pow is not a finite number");
     }
 
-    private sealed class Pow() : JmesPathFunction("pow", 2)
+    private static JToken Abs(JmesPathFunctionArgument number) => IsNumber(number.Token) ? Math.Abs((double)number.Token) : throw WrongType("abs", "a number");
+
+    private static JToken Replace(JmesPathFunctionArgument[] args, WorkBudget budget)
     {
-        public override JToken Execute(params JmesPathFunctionArgument[] args)
+        if (args[0].Token is not JValue { Value: string text } || args[1].Token is not JValue { Value: string { Length: > 0 } old }
+            || args[2].Token is not JValue { Value: string replacement } || args is [_, _, _, { Token: not JValue { Value: long and >= 0 } }])
         {
-            if (!Array.TrueForAll(args, argument => argument.Token.Type is JTokenType.Integer or JTokenType.Float))
-                throw new TransformException("invalid-type, function pow expects two numbers");
-            var result = Math.Pow((double)args[0].Token, (double)args[1].Token);
-            return double.IsFinite(result) ? result : throw new TransformException("not-a-number, the result of pow is not a finite number");
+            throw WrongType("replace", "a string, a non-empty string to find, its replacement, and optionally a count");
         }
+
+        budget.Spend(SearchCost(args));
+        var count = (int)Math.Min(args.Length > 3 ? (long)args[3].Token : long.MaxValue, text.AsSpan().Count(old.AsSpan()));
+        budget.Spend((long)count * (WorkBudget.UnitsPerValue + replacement.Length));
+        return string.Join(replacement, text.Split(old, count + 1));
+    }
+
+    private static JObject Merge(JmesPathFunctionArgument[] args)
+    {
+        var merged = new JObject();
+        foreach (var argument in args)
+        {
+            // An absent optional object adds nothing.
+            if (argument.Token.Type == JTokenType.Null) continue;
+            foreach (var field in (argument.Token as JObject ?? throw WrongType("merge", "objects")).Properties()) merged[field.Name] = field.Value;
+        }
+
+        return merged;
+    }
+
+    private static List<JToken> Sorted(string name, JmesPathFunctionArgument[] args)
+    {
+        if (args[0].Token is not JArray list) throw WrongType(name, "an array");
+        var keyed = list.Select(item => (Item: item, Key: args.Length > 1 ? args[1].Expression.Transform(item).AsJToken() : item)).ToList();
+        var sorted = keyed.TrueForAll(entry => entry.Key is JValue { Value: long }) ? keyed.OrderBy(entry => (long)entry.Key)
+            : keyed.TrueForAll(entry => IsNumber(entry.Key)) ? keyed.OrderBy(entry => (double)entry.Key)
+            : keyed.TrueForAll(entry => entry.Key.Type == JTokenType.String) ? keyed.OrderBy(entry => (string?)entry.Key, StringComparer.Ordinal)
+            : throw WrongType(name, "only numbers or only strings to compare");
+        return [.. sorted.Select(entry => entry.Item)];
+    }
+
+    private static bool IsNumber(JToken token) => token.Type is JTokenType.Integer or JTokenType.Float;
+
+    private static long Length(JmesPathFunctionArgument argument) => argument.Token is JValue { Value: string text } ? text.Length : 0;
+
+    private static long SearchCost(JmesPathFunctionArgument[] args) => args.Length < 2 ? 0 : Length(args[0]) * Length(args[1]) / CharactersPerUnit;
+
+    private static TransformException WrongType(string name, string expected) => new($"invalid-type, function {name} expects {expected}");
+
+    private sealed class Function(string name, int minCount, int maxCount, Func<JmesPathFunctionArgument[], JToken> body)
+        : JmesPathFunction(name, minCount, maxCount)
+    {
+        public override void Validate(params JmesPathFunctionArgument[] args)
+        {
+            if (!Name.EndsWith("_by", StringComparison.Ordinal)) base.Validate(args);
+            else if (args[0].IsExpressionType || !args[1].IsExpressionType) throw WrongType(Name, "an array and an expression such as &time");
+        }
+
+        public override JToken Execute(params JmesPathFunctionArgument[] args) => body(args);
     }
 }

@@ -9,11 +9,14 @@ namespace Analytics.Actors.Core.Transforms;
 /// </summary>
 internal sealed class WorkBudget
 {
-    private const int UnitsPerValue = 16;
-    private const long UnitsPerRecord = 1_000_000, UnitsPerRecordByte = 24;
+    public const int UnitsPerValue = 16;
+
+    // Copying and writing a value are recursive. An object counts as two levels.
+    private const int DepthMax = 256;
+    private const long UnitsPerRecord = 1_000_000, UnitsPerRecordByte = 24, UnitsMax = 64_000_000;
     private long remaining;
 
-    public void Reset(int recordBytes) => remaining = UnitsPerRecord + UnitsPerRecordByte * recordBytes;
+    public void Reset(int recordBytes) => remaining = Math.Min(UnitsMax, UnitsPerRecord + UnitsPerRecordByte * recordBytes);
 
     /// <exception cref="TransformException">The budget is exhausted.</exception>
     public void Spend(long units)
@@ -24,14 +27,15 @@ internal sealed class WorkBudget
 
     public void Spend(JmesPathArgument value)
     {
-        if (!value.IsProjection) Spend(value.Token);
+        if (!value.IsProjection) Spend(value.Token, 0);
         else foreach (var element in value.Projection) Spend(element);
     }
 
-    private void Spend(JToken token)
+    private void Spend(JToken token, int depth)
     {
-        Spend(UnitsPerValue + (token is JValue { Value: string text } ? text.Length : 0));
-        for (var child = (token as JContainer)?.First; child is not null; child = child.Next) Spend(child);
+        if (depth > DepthMax) throw new TransformException("the expression builds a value that is nested too deeply");
+        Spend(UnitsPerValue + token switch { JValue { Value: string text } => text.Length, JProperty field => field.Name.Length, _ => 0 });
+        for (var child = (token as JContainer)?.First; child is not null; child = child.Next) Spend(child, depth + 1);
     }
 }
 

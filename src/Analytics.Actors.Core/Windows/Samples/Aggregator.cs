@@ -15,6 +15,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     public const int AnomalyKinds = 3;
     private const double HourMs = 3_600_000;
 
+    // How long the last reading of a silent counter is kept, so that the growth during an outage is not lost.
+    private const long CounterSilenceMaxMs = 31 * 24 * 3_600_000L;
+
     private PeriodCells cells = new(0, []);
     private long previousMs, suspectMs, coveredMs;
 
@@ -25,8 +28,14 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 
     public ReadOnlySpan<long> Anomalies => anomalies;
 
-    /// <summary>True if the last sample is a state that still holds.</summary>
-    public bool HoldsState => Kind == SeriesKind.State && !double.IsNaN(previous);
+    /// <summary>The time until which the last sample can still contribute to a period.</summary>
+    public long NeededUntilMs => double.IsNaN(previous) ? long.MinValue : Kind switch
+    {
+        SeriesKind.State => long.MaxValue,
+        SeriesKind.Gauge => previousMs + definition.Sampling.MaxGapMs,
+        SeriesKind.Counter => previousMs + CounterSilenceMaxMs,
+        _ => previousMs,
+    };
 
     public long SizeBytes => 120 + cells.Values.Length * sizeof(double);
 
@@ -45,7 +54,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     public void Add(in Sample sample, ReadOnlySpan<double> values, bool isIdle, in Periods periods)
     {
         var (timeMs, value) = (sample.TimeMs, values[definition.Column]);
-        if (!double.IsNaN(value) && !isIdle)
+        // A long span can begin before the settled samples. Its amount counts, but its other values are beyond the allowed lateness.
+        var isOutdated = !double.IsNaN(previous) && timeMs < (double.IsNaN(suspect) ? previousMs : suspectMs);
+        if (!double.IsNaN(value) && !isIdle && !isOutdated)
         {
             if (Kind == SeriesKind.Delta) AddDelta(timeMs, value, definition.LengthColumn < 0 ? 0 : values[definition.LengthColumn], periods);
             else if (Kind == SeriesKind.Counter) AddReading(timeMs, value, sample.Phase == SamplePhase.Start, periods);
@@ -82,7 +93,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     };
 
     /// <summary>Moves the cells to the periods of another time zone.</summary>
-    public void Rebase(in Periods from, in Periods to) => cells = new PeriodCells(to.IndexOf(from.StartOf(cells.First)), [.. cells.Values]);
+    public void Rebase(in Periods from, in Periods to) => cells = new PeriodCells(to.NearestTo(from.StartOf(cells.First)), [.. cells.Values]);
 
     public AggregationState Save(in Periods periods) => new()
     {
@@ -92,7 +103,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 
     public void Restore(AggregationState state, in Periods periods)
     {
-        cells = new PeriodCells(periods.IndexOf(state.FirstPeriodMs), [.. state.Cells]);
+        cells = new PeriodCells(periods.NearestTo(state.FirstPeriodMs), [.. state.Cells]);
         (previousMs, previous, suspectMs, suspect) = (state.PreviousMs, state.Previous, state.SuspectMs, state.Suspect);
         (peakRate, beforeReset, coveredMs, anomalies) = (state.PeakRate, state.BeforeReset, state.CoveredMs, [.. state.Anomalies]);
     }
@@ -165,7 +176,10 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     {
         if (untilMs <= fromMs) return;
         for (var period = Math.Max(periods.IndexOf(fromMs), periods.First); periods.StartOf(period) is var startMs && startMs < untilMs; period++)
-            Combine(period, level, Math.Min(untilMs, periods.StartOf(period + 1)) - Math.Max(fromMs, startMs), periods);
+        {
+            var ms = Math.Min(untilMs, periods.StartOf(period + 1)) - Math.Max(fromMs, startMs);
+            if (ms > 0) Combine(period, level, ms, periods);
+        }
     }
 
     // Accounts for a level that holds for some time within one period.

@@ -5,7 +5,19 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// <summary>Numbers the periods of an axis, and limits computations to the periods from <paramref name="First"/> on.</summary>
 internal readonly record struct Periods(PeriodAxis Axis, long First = long.MinValue)
 {
-    public long IndexOf(long utcMs) => LocalClock.Floor(Axis.Of(utcMs), Axis.PeriodMs) / Axis.PeriodMs;
+    public long IndexOf(long utcMs)
+    {
+        var period = LocalClock.Floor(Axis.Of(utcMs), Axis.PeriodMs) / Axis.PeriodMs;
+        // A boundary inside a repeated or skipped hour must not make the periods run backwards.
+        return Axis.Clock.IsFixed ? period : StartOf(period + 1) <= utcMs ? period + 1 : StartOf(period) > utcMs ? period - 1 : period;
+    }
+
+    /// <summary>The period whose start is closest to the time. It maps the periods of another time zone to this axis.</summary>
+    public long NearestTo(long utcMs)
+    {
+        var period = IndexOf(utcMs);
+        return utcMs - StartOf(period) <= StartOf(period + 1) - utcMs ? period : period + 1;
+    }
 
     public long StartOf(long period) => Axis.UtcMs(period * Axis.PeriodMs);
 

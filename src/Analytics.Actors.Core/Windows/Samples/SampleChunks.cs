@@ -134,7 +134,7 @@ internal sealed class SampleChunks(SampleBuffers buffers)
 /// <summary>The scratch buffers that the sampled windows of one topic share within a shard.</summary>
 internal sealed class SampleBuffers
 {
-    private readonly int[] lengthColumns;
+    private readonly Aggregation[] spans;
 
     public SampleBuffers(SampleLayout layout)
     {
@@ -142,7 +142,7 @@ internal sealed class SampleBuffers
         Width = layout.Columns.Length;
         (Codec, Decoded) = (new SampleCodec(Width), new SampleList(Width));
         Encoded = new byte[Codec.BytesMax];
-        lengthColumns = [.. Enumerable.Range(0, Width).Where(column => layout.Columns[column].IsSpanLength)];
+        spans = [.. layout.Aggregations.Where(aggregation => aggregation.LengthColumn >= 0)];
     }
 
     public SampleLayout Layout { get; }
@@ -155,8 +155,13 @@ internal sealed class SampleBuffers
     public long ReachOf(in Sample sample, ReadOnlySpan<double> values)
     {
         var reachMs = sample.TimeMs;
-        foreach (var column in lengthColumns)
-            if (values[column] > 0) reachMs = Math.Max(reachMs, sample.TimeMs + (long)values[column]);
+        foreach (var span in spans)
+        {
+            // An amount without a length belongs to the period that contains its time, even on a boundary.
+            var lengthMs = values[span.LengthColumn] > 0 ? (long)values[span.LengthColumn] : double.IsNaN(values[span.Column]) ? 0 : 1;
+            reachMs = Math.Max(reachMs, sample.TimeMs + lengthMs);
+        }
+
         return reachMs;
     }
 }

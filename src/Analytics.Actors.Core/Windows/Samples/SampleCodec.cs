@@ -5,18 +5,19 @@ namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
 /// Encodes and decodes a sequence of samples without loss. Each sample is stored as its difference from the previous one, so a regular meter reading
-/// takes three bytes. The format is persisted.
+/// takes two bytes. The format is persisted.
 /// </summary>
 /// <remarks>
 /// A sample begins with a header byte: the phase (3 bits), the form of the time (2 bits), and flags for an id, for absent values and for values that
-/// are stored in full. A value is an integer with a number of decimals, or else a raw double.
+/// are stored in full. A value is an integer with a number of decimals, or else a raw double. If a value has
+/// changed at a steady pace, as a counter does, only the deviation from that pace is stored.
 /// </remarks>
 internal sealed class SampleCodec(int width)
 {
     private const int PhaseMask = 7, SameStep = 0, StepInSeconds = 8, StepInMs = 16, StepMask = 24, HasId = 32, HasAbsent = 64, HasFull = 128;
     private const int DecimalsMax = 9, RawDouble = 15;
 
-    private readonly (long Integer, int Decimals)[] previous = new (long, int)[width];
+    private readonly ColumnState[] previous = new ColumnState[width];
     private long timeMs, stepMs;
 
     /// <summary>An upper bound for the encoded size of one sample.</summary>
@@ -112,7 +113,7 @@ internal sealed class SampleCodec(int width)
         }
     }
 
-    private static void WriteValue(double value, ref (long Integer, int Decimals) previous, bool isFull, Span<byte> bytes, ref int at)
+    private static void WriteValue(double value, ref ColumnState previous, bool isFull, Span<byte> bytes, ref int at)
     {
         // The number of decimals only grows, so that 12.3 after 12.345 needs no full value.
         var decimals = previous.Decimals;
@@ -127,15 +128,16 @@ internal sealed class SampleCodec(int width)
         }
 
         if (isFull) bytes[at++] = (byte)decimals;
-        WriteSigned(isFull ? integer : integer - previous.Integer, bytes, ref at);
-        previous = (integer, decimals);
+        WriteSigned(isFull ? integer : integer - previous.Predicted, bytes, ref at);
+        previous = isFull ? new ColumnState(integer, decimals, 0, integer) : previous.Next(integer);
     }
 
-    private static double ReadValue(ref (long Integer, int Decimals) previous, bool isFull, ReadOnlySpan<byte> bytes, ref int at)
+    private static double ReadValue(ref ColumnState previous, bool isFull, ReadOnlySpan<byte> bytes, ref int at)
     {
         var decimals = isFull ? bytes[at++] : previous.Decimals;
         if (decimals == RawDouble) return BinaryPrimitives.ReadDoubleLittleEndian(bytes[((at += sizeof(double)) - sizeof(double))..]);
-        previous = (ReadSigned(bytes, ref at) + (isFull ? 0 : previous.Integer), decimals);
+        var stored = ReadSigned(bytes, ref at);
+        previous = isFull ? new ColumnState(stored, decimals, 0, stored) : previous.Next(previous.Predicted + stored);
         return previous.Integer / GridNumber.PowerOf(decimals);
     }
 
@@ -144,5 +146,15 @@ internal sealed class SampleCodec(int width)
         var scaled = Math.Round(value * GridNumber.PowerOf(decimals));
         integer = (long)scaled;
         return Math.Abs(scaled) < 1e15 && scaled / GridNumber.PowerOf(decimals) == value;
+    }
+
+    /// <summary>The last value of a column, its difference from the value before, and the value that is expected next.</summary>
+    private readonly record struct ColumnState(long Integer, int Decimals, long Change, long Predicted)
+    {
+        public ColumnState Next(long integer)
+        {
+            var change = integer - Integer;
+            return new ColumnState(integer, Decimals, change, 2 * Math.Abs(change - Change) < Math.Abs(change) ? integer + change : integer);
+        }
     }
 }

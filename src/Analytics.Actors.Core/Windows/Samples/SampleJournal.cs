@@ -11,8 +11,13 @@ internal sealed class SampleJournal
     /// <summary>The size limit of each level in bytes. The values minimize the bytes written per sample for a snapshot of about 80 KB.</summary>
     private static readonly int[] Capacities = [128, 700, 3_200, 9_000];
 
+    private const double ReferenceSnapshotBytes = 80_000;
+
     private readonly byte[][] levels = [.. Capacities.Select(_ => Array.Empty<byte>())];
     private int changedLevels;
+
+    // For a larger snapshot, each level is larger than the previous one by this additional factor, which spreads the cost evenly over the levels.
+    private double growth = 1;
 
     public static int LevelCount => Capacities.Length;
 
@@ -36,7 +41,7 @@ internal sealed class SampleJournal
         SampleCodec.WriteSigned(Encoding.UTF8.GetByteCount(key), prefix, ref length);
         length += Encoding.UTF8.GetBytes(key, prefix[length..]);
         levels[0] = [.. levels[0], .. prefix[..length], .. encoded];
-        for (var level = 0; levels[level].Length > Capacities[level]; level++)
+        for (var level = 0; !NeedsSnapshot && levels[level].Length > Capacities[level] * Math.Pow(growth, level + 1); level++)
         {
             if (level == LevelCount - 1) RequireSnapshot();
             else (levels[level + 1], levels[level], changedLevels) = ([.. levels[level + 1], .. levels[level]], [], Math.Max(changedLevels, level + 2));
@@ -51,6 +56,9 @@ internal sealed class SampleJournal
 
     /// <summary>Starts an empty journal after a snapshot.</summary>
     public void Restart(long epochMs) => (NeedsSnapshot, EpochMs, changedLevels) = (false, epochMs, LevelCount);
+
+    /// <summary>Adapts the size limits of the levels to the size of the snapshot.</summary>
+    public void ScaleTo(int snapshotBytes) => growth = Math.Pow(Math.Max(1, snapshotBytes / ReferenceSnapshotBytes), 1.0 / (LevelCount + 1));
 
     /// <summary>Returns how many levels, counted from the first, have changed since the last call.</summary>
     public int TakeChangedLevels()

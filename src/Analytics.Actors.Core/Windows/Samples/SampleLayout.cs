@@ -96,11 +96,12 @@ internal sealed class SampleLayout
         for (var series = first; series is not null; series = series.Sampling?.Fallback)
         {
             var sampling = series.Sampling ?? SeriesSampling.None;
-            var signature = FormattableString.Invariant($"{isKeyed} {series.Source} {sampling.Kind} {series.Numbers?.Scale ?? 1} {string.Join('|', sampling.States)}");
+            var signature = FormattableString.Invariant(
+                $"{isKeyed} {series.Source} {sampling.Kind} {series.Numbers?.Scale ?? 1} {string.Join('|', sampling.States)}");
             var column = ColumnOf(new SampleColumn(signature, series.Source, series, isKeyed, false));
             var length = sampling.Until is { } until ? ColumnOf(new SampleColumn($"{isKeyed} {until} length", until, series, isKeyed, true)) : -1;
-            var added = new Aggregation(
-                $"{columns[column].Signature} {sampling.Aggregate} {sampling.Until}", column, length, sampling, isKeyed, series.Numbers?.Max ?? double.MaxValue);
+            var rateMax = series.Numbers?.Max ?? double.MaxValue;
+            var added = new Aggregation($"{signature} {sampling.Aggregate} {sampling.Until}", column, length, sampling, isKeyed, rateMax);
             var index = aggregations.FindIndex(known => known.Signature == added.Signature && known.Sampling.MaxGapMs == sampling.MaxGapMs
                 && known.RateMax == added.RateMax);
             if (index < 0) aggregations.Add(added);

@@ -4,9 +4,11 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
@@ -28,6 +30,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     private readonly byte[] keyBytes = new byte[KeyBytesMax];
     private readonly Dictionary<string, string> knownKeys = new(Utf8Names.Comparer);
 
+    // The last local time in the record, the instant that it was resolved to, and a hash of the first key with that time.
+    private (long LocalMs, long UtcMs, uint Key)? resolved;
+
     public SampleBuffers Buffers { get; } = new(SampleLayout.For(topic));
 
     public SampleList Samples { get; } = new(SampleLayout.For(topic).Columns.Length);
@@ -39,8 +44,10 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     public bool IsHandover { get; private set; }
 
     /// <summary>Returns null, or why the item cannot be used.</summary>
-    public Rejection? Read(ReadOnlySpan<byte> item, long recordMs)
+    /// <param name="isFirst">False if the previous item belongs to the same record.</param>
+    public Rejection? Read(ReadOnlySpan<byte> item, long recordMs, bool isFirst = true)
     {
+        if (isFirst) resolved = null;
         Samples.Clear();
         Keys.Clear();
         Array.Clear(lists);
@@ -56,7 +63,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         {
             var key = "";
             if (index >= 0 && ReadKey(item, index, keyCount, out key) is { } badKey) return badKey;
-            if (ReadValues(item, Samples.Add(WithId(sample, item, index, recordMs)), timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
+            var values = Samples.Add(WithId(sample, item, index, recordMs));
+            if (ReadValues(item, values, timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
             if (hasValue || sample.Phase == SamplePhase.End || (layout.TracksTransactions && index >= 0)) Keys.Add(key);
             else Samples.RemoveAt(Samples.Count - 1);
         }
@@ -84,11 +92,20 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     {
         if (ItemValidator.ReadTime(item, slice, out var time) is { } invalid) return invalid;
         if (time is not { } own) return null;
-        timeMs = times.UtcOf(own);
+        timeMs = own.IsUtc || times.Clock.IsFixed ? times.UtcOf(own) : ResolveLocal(item, own);
         if (!times.IsAhead(timeMs)) return null;
         times.WarnAhead(timeMs);
         timeMs = recordMs;
         return null;
+    }
+
+    // In the repeated hour of autumn, the same local time for another key is the same instant. For the same key, it is the other instant.
+    private long ResolveLocal(ReadOnlySpan<byte> item, in ParsedTime time)
+    {
+        var key = 0u;
+        foreach (var slot in layout.KeySlots) key = unchecked(key * 31 + Checksum.Of(found[slot].Of(item)));
+        if (resolved is not { } known || known.LocalMs != time.Ms || known.Key == key) resolved = known = (time.Ms, times.UtcOf(time), key);
+        return known.UtcMs;
     }
 
     private SamplePhase PhaseOf(ReadOnlySpan<byte> item)
@@ -138,10 +155,12 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             // A handover repeats only the values that carry over in time. An amount would count twice.
             if (column.IsKeyed != index >= 0 || (IsHandover && column.Kind is SeriesKind.Delta or SeriesKind.Value)) continue;
             var slice = found[layout.ColumnSlots[at]];
-            if (column.IsKeyed && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength) return wrongLength;
+            if (column.IsKeyed && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength)
+                return wrongLength;
             var json = slice.IsPresent ? slice.Of(item) : column.IsSpanLength ? [] : column.Default;
             if (json.IsEmpty || JsonText.IsNull(json)) continue;
-            if ((column.IsSpanLength ? ReadLength(json, column, timeMs, out values[at]) : ReadValue(json, column, out values[at])) is { } invalid) return invalid;
+            var invalid = column.IsSpanLength ? ReadLength(json, column, timeMs, out values[at]) : ReadValue(json, column, out values[at]);
+            if (invalid is not null) return invalid;
             hasValue |= !column.IsSpanLength && !double.IsNaN(values[at]);
         }
 

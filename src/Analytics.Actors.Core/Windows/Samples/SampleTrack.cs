@@ -24,7 +24,7 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     public long SizeBytes => 200 + Recent.SizeBytes + settled.All.Sum(aggregator => aggregator?.SizeBytes ?? 0);
 
     /// <summary>True if the track contributes nothing to the periods from this time on.</summary>
-    public bool EndsBefore(long timeMs) => Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator is { HoldsState: true });
+    public bool EndsBefore(long timeMs) => Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator?.NeededUntilMs >= timeMs);
 
     /// <summary>Settles the chunks that describe only time before the horizon.</summary>
     /// <param name="forget">Called for each settled sample that has an id.</param>

@@ -67,7 +67,7 @@ internal sealed class SampleWindow : TopicWindow
         var (horizonMs, isChanged) = (IsEmpty ? Never : newestMs - Topic.LatenessMs, false);
         for (var index = 0; index < items.Length; index++)
         {
-            var reason = Context.Samples.Read(items[index].Span, recordTimeMs) ?? Add(Context.Samples, horizonMs, nowMs, ref isChanged);
+            var reason = Context.Samples.Read(items[index].Span, recordTimeMs, isFirst: index == 0) ?? Add(Context.Samples, horizonMs, nowMs, ref isChanged);
             if (reason is { } why) (rejected ??= []).Add(new RejectedItem(index, why, items[index]));
         }
 
@@ -106,7 +106,9 @@ internal sealed class SampleWindow : TopicWindow
         if (journal.NeedsSnapshot)
         {
             journal.Restart(periods.Floor(newestMs));
-            rows.Add((ExtraRowCount, samples.Save(journal.EpochMs, periods).ToByteArray()));
+            var snapshot = samples.Save(journal.EpochMs, periods).ToByteArray();
+            journal.ScaleTo(snapshot.Length);
+            rows.Add((ExtraRowCount, snapshot));
         }
 
         for (var level = journal.TakeChangedLevels() - 1; level > 0; level--) rows.Add((level, journal[level].Length == 0 ? null : journal[level]));
@@ -123,6 +125,7 @@ internal sealed class SampleWindow : TopicWindow
         if ((state.Snapshot ?? (extraRow?.Invoke(ExtraRowCount) is { } row ? SampleSnapshot.Parser.ParseFrom(row) : null)) is not { } snapshot) return;
         var levels = Enumerable.Range(0, SampleJournal.LevelCount).Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
         samples.Restore(snapshot, levels, journal, periods);
+        journal.ScaleTo(snapshot.CalculateSize());
         Settle();
         MarkChanged();
     }
@@ -145,8 +148,10 @@ internal sealed class SampleWindow : TopicWindow
             // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples.
             if (read.IsHandover) sample = sample with { TimeMs = Math.Max(sample.TimeMs, samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never) };
             var reachMs = read.Buffers.ReachOf(sample, values);
-            if ((!read.IsHandover && Context.Times.IsTooOld(reachMs)) || !samples.Add(key, sample, values)) continue;
-            journal.Add(key, sample, values, read.Buffers);
+            if (!read.IsHandover && Context.Times.IsTooOld(reachMs)) continue;
+            if (samples.Add(key, sample, values)) journal.Add(key, sample, values, read.Buffers);
+            // An outdated version moves the watermark as it would have done if it had arrived first.
+            else if (reachMs <= newestMs && sample.TimeMs >= oldestMs) continue;
             (oldestMs, isChanged) = (Math.Min(oldestMs, sample.TimeMs), true);
             if (reachMs > newestMs) (newestMs, arrivedMs) = (reachMs, nowMs);
             if (isCorrected || sample.TimeMs > closedUntilMs) continue;
@@ -166,15 +171,21 @@ internal sealed class SampleWindow : TopicWindow
             if (keyCount + read.Keys.Count > Plan.KeysMax && !samples.Tracks.ContainsKey(read.Keys[index]) && ++keyCount > Plan.KeysMax)
                 return new Rejection("too-many-keys", $"The grid would have more than {Plan.KeysMax} keys.");
             var reachMs = read.Buffers.ReachOf(read.Samples[index], read.Samples.ValuesOf(index));
-            // The second test matters only after the lateness was increased.
-            var isLate = reachMs < horizonMs || reachMs <= samples.Tracks.GetValueOrDefault(read.Keys[index])?.SettledMs;
-            if (!isLate || read.IsHandover) continue;
-            return new Rejection("late-sample",
-                $"The sample of {RecordTimestamp.Format(reachMs)} is more than {DurationText.Of(Math.Max(1, Topic.LatenessMs))} older than the station's "
-                + $"newest sample ({RecordTimestamp.Format(newestMs)}). Increase \"lateness\" to accept such samples.");
+            if (read.IsHandover) continue;
+            if (reachMs < horizonMs)
+            {
+                var excess = Topic.LatenessMs > 0 ? $"more than {DurationText.Of(Topic.LatenessMs)} " : "";
+                return Late(reachMs, $"is {excess}older than the station's newest sample ({RecordTimestamp.Format(newestMs)}). "
+                    + "Increase \"lateness\" to accept such samples.");
+            }
+
+            if (reachMs <= samples.Tracks.GetValueOrDefault(read.Keys[index])?.SettledMs)
+                return Late(reachMs, "belongs to a period that was finalized before \"lateness\" was increased.");
         }
 
         return null;
+
+        static Rejection Late(long timeMs, string why) => new("late-sample", $"The sample of {RecordTimestamp.Format(timeMs)} {why}");
     }
 
     // Keys that report on the boundary do so one after another. The period stays open until the last one has reported, or until the timer fires.
