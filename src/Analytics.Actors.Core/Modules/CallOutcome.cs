@@ -29,13 +29,16 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>The reason of an enabled module for which there is no code: neither a built-in one nor the user's.</summary>
     public const string NoCode = "no-code";
 
+    /// <summary>The reason that is reported for a module that returned no result and gave no reason.</summary>
+    public const string NoReason = "the module returned no result";
+
     /// <summary>What such a module answers: nothing, since no result may be invented for it, and to try it again would not help.</summary>
     public static CallOutcome WithoutCode { get; } = new(CallOutcomeKind.Nothing, default, NoCode);
 
     /// <summary>What a module returned, or why that is no result.</summary>
     public static CallOutcome Of(ModuleResult result)
     {
-        if (result.IsNothing) return new CallOutcome(CallOutcomeKind.Nothing, default, "");
+        if (result.IsNothing) return new CallOutcome(CallOutcomeKind.Nothing, default, result.Reason ?? "");
         return ModuleResult.Validate(result.Json.Span) is { } problem
             ? new CallOutcome(CallOutcomeKind.Error, default, problem)
             : new CallOutcome(CallOutcomeKind.Result, result.Json, "");

@@ -15,7 +15,7 @@ public interface IModule
     /// <summary>Computes the result for one station.</summary>
     /// <param name="input">An immutable snapshot of the station's windows, taken when the call was triggered.</param>
     /// <param name="cancellation">Cancelled when the call exceeds <c>callTimeout</c> or the node stops.</param>
-    /// <returns>One JSON object, or <see cref="ModuleResult.Nothing"/> if there is no result for this station.</returns>
+    /// <returns>One JSON object, or <see cref="ModuleResult.NoResult"/> or <see cref="ModuleResult.Nothing"/> if there is no result.</returns>
     /// <remarks>An exception fails the attempt. The node retries the call as configured by <c>retries</c> and <c>retryDelay</c>. If the last attempt
     /// fails too, its error is the outcome of the call.</remarks>
     ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation);
@@ -40,8 +40,9 @@ public abstract class SynchronousModule : IModule
 public readonly struct ModuleResult
 {
     private const int LevelsMax = 64;
+    private const int ReasonLengthMax = 300;
 
-    private ModuleResult(ReadOnlyMemory<byte> json) => Json = json;
+    private ModuleResult(ReadOnlyMemory<byte> json, string? reason = null) => (Json, Reason) = (json, reason);
 
     /// <summary>The module has no result for this station in this call. This is not an error.</summary>
     public static ModuleResult Nothing => default;
@@ -51,6 +52,28 @@ public readonly struct ModuleResult
 
     /// <summary>The result object as UTF-8 JSON. Empty if there is no result.</summary>
     public ReadOnlyMemory<byte> Json { get; }
+
+    /// <summary>The reason that was passed to <see cref="NoResult"/>. Null if there is a result, or if the module gave no reason.</summary>
+    public string? Reason { get; }
+
+    /// <summary>The module has no result for this station in this call, and says why. This is not an error, so the call is not retried.</summary>
+    /// <param name="reason">What is missing, for example <c>"the grid contains no power values"</c>. <c>analytics station ID why</c> shows the reason.
+    /// It is reduced to one line of at most 300 characters.</param>
+    public static ModuleResult NoResult(string reason)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        var text = reason.AsSpan().Trim();
+        var line = new System.Text.StringBuilder();
+        // Enumerating runes replaces an unpaired surrogate, including one that the cut leaves behind.
+        foreach (var rune in (text.Length > ReasonLengthMax ? text[..(ReasonLengthMax - 3)] : text).EnumerateRunes())
+        {
+            if (rune.IsBmp) line.Append(System.Text.Rune.IsControl(rune) ? ' ' : (char)rune.Value);
+            else line.Append(rune.ToString());
+        }
+
+        if (text.Length > ReasonLengthMax) line.Append("...");
+        return line.Length == 0 ? Nothing : new ModuleResult(default, line.ToString());
+    }
 
     /// <summary>Creates a result from serialized JSON. The bytes are not copied, so do not change them afterwards.</summary>
     /// <param name="json">One JSON object in UTF-8, nested at most 64 levels deep and without unpaired surrogates. Empty memory means

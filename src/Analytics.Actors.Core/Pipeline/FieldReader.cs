@@ -30,7 +30,7 @@ internal static class FieldReader
             + "\"none\": NUMBER, \"scale\": NUMBER } or { \"indexOf\": PATH, \"as\": NAME }";
 
     /// <summary>Whether a topic of this shape has a <c>fields</c> list; the others name their series, or take everything.</summary>
-    public static bool Selects(ShapeKind shape) => shape is ShapeKind.Fields or ShapeKind.Columns or ShapeKind.Devices or ShapeKind.Tariff;
+    public static bool Selects(ShapeKind shape) => shape is ShapeKind.Fields or ShapeKind.Columns or ShapeKind.Devices or ShapeKind.Tariff or ShapeKind.Orders;
 
     /// <summary>The topic's key <c>fields</c>.</summary>
     public static IReadOnlyList<FieldSelection> ReadSelected(ConfigurationObject topic, ShapeKind shape)
@@ -55,11 +55,17 @@ internal static class FieldReader
         {
             if (Read(entry, features) is not { } field) continue;
             if (fields.Any(other => other.Name == field.Name)) entry.Reject($"the field name \"{field.Name}\" is used twice. Rename one field with \"as\"");
+            else if (fields.Any(other => ConflictsInForm(field, other)))
+                entry.Reject($"the field \"{field.Source}\" is selected both with and without \"type\": \"localTime\". Use the same type for both");
             else fields.Add(field);
         }
 
         return fields;
     }
+
+    // A window stores the converted time in place of the original, so it cannot provide both forms.
+    private static bool ConflictsInForm(FieldSelection one, FieldSelection other) =>
+        one.Source.Equals(other.Source, StringComparison.OrdinalIgnoreCase) && (one.Type == FieldType.LocalTime) != (other.Type == FieldType.LocalTime);
 
     private static FieldSelection? Read(ConfigurationValue entry, FieldFeatures features)
     {
@@ -84,7 +90,7 @@ internal static class FieldReader
         var type = section.Find("type")?.Choice(
             ("any", FieldType.Any), ("text", FieldType.Text), ("number", FieldType.Number),
             ("boolean", FieldType.Boolean), ("list", FieldType.List), ("object", FieldType.Object),
-            ("time", FieldType.Time)) ?? FieldType.Any;
+            ("time", FieldType.Time), ("localTime", FieldType.LocalTime)) ?? FieldType.Any;
         var numbers = ReadNumbers(section);
         var sampling = SeriesSampling.Read(section, features.HasFlag(FieldFeatures.Numbers));
         if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number) given.Reject("must be a number");

@@ -183,6 +183,9 @@ internal enum FieldType
 
     /// <summary>An unambiguous timestamp. Modules receive it in its original format.</summary>
     Time,
+
+    /// <summary>An unambiguous timestamp. Modules receive it as <c>yyyy-MM-dd HH:mm:ss</c> in the time zone of the station or topic.</summary>
+    LocalTime,
 }
 
 /// <summary>

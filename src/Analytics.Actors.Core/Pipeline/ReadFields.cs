@@ -20,7 +20,7 @@ internal sealed class ReadFields
             ShapeKind.Aligned => [topic.Aligned!.Keys, .. topic.Aligned.Series.Select(field => field.Source)],
             ShapeKind.Tariff => [topic.Tariff!.From, topic.Tariff.Until, topic.Tariff.Prefix, .. selected],
             ShapeKind.Columns => [topic.ColumnsField],
-            ShapeKind.Fields or ShapeKind.Devices when topic.Fields.Count > 0 => [.. selected],
+            ShapeKind.Fields or ShapeKind.Devices or ShapeKind.Orders when topic.Fields.Count > 0 => [.. selected],
             _ => null,
         };
         if (data is null) return;

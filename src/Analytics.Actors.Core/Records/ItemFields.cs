@@ -44,20 +44,5 @@ internal ref struct ItemFields(ReadOnlySpan<byte> json)
         return false;
     }
 
-    /// <summary>True if the newer object has a value for every field for which the older object has one.</summary>
-    public static bool Covers(ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older)
-    {
-        // Objects of one sender mostly have the same members in the same order.
-        var these = new ItemFields(newer);
-        var those = new ItemFields(older);
-        while (those.MoveNext())
-        {
-            if (these.MoveNext() && these.Name.SequenceEqual(those.Name) && these.HasValue) continue;
-            if (those.HasValue && !Has(newer, those.Name)) return false;
-        }
-
-        return true;
-    }
-
     public static bool IsSameName(ReadOnlySpan<byte> name, ReadOnlySpan<byte> other) => name.SequenceEqual(other) || Ascii.EqualsIgnoreCase(name, other);
 }

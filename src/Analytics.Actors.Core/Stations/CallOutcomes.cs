@@ -24,8 +24,7 @@ internal static class CallOutcomes
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs);
                 return alone;
             case CallOutcomeKind.Nothing:
-                Report(station, trigger, Outcome.Nothing, default, outcome.Reason.Length > 0 ? outcome.Reason : "the module returned no result", nowMs,
-                    outcome.DurationUs);
+                Report(station, trigger, Outcome.Nothing, default, outcome.Reason.Length > 0 ? outcome.Reason : CallOutcome.NoReason, nowMs, outcome.DurationUs);
                 return null;
             default:
                 Report(station, trigger, Outcome.Error, default, outcome.Reason, nowMs, outcome.DurationUs);

@@ -65,6 +65,9 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     /// <summary>The record that the shard is processing.</summary>
     public RecordCursor Cursor { get; init; } = new();
 
+    /// <summary>Merges the partial updates of a topic in mode <c>merge</c>.</summary>
+    public ItemMerger Merger => field ??= new ItemMerger(Plan);
+
     /// <summary>Detects records that erase data which mode <c>merge</c> would keep.</summary>
     public OverwriteWarning Overwrites => overwrites ??= new OverwriteWarning(this);
 

@@ -76,6 +76,7 @@ internal sealed class WindowPlan
         ProjectedFields = topic.Shape == ShapeKind.Fields && !Fields.Any(field => field.Source.Contains('.', StringComparison.Ordinal))
             ? [.. Fields.DistinctBy(field => field.Slot).Select(field => (JsonBuilder.Quote(field.Source), field.Slot))] : [];
         ChecksFields = Fields.Any(field => field.Type != FieldType.Any || field.IsIndex || field.Numbers is not null);
+        LocalTimeSlots = [.. Fields.Where(field => field.Type == FieldType.LocalTime).Select(field => field.Slot).Distinct()];
         heads = [.. headPaths.Select((path, place) => (path, Locator.Slots[headsFrom + place]))];
         HasNestedFields = !isColumns && topic.Fields.Any(field => (field.IndexOf ?? field.Source).Contains('.'));
     }
@@ -143,6 +144,9 @@ internal sealed class WindowPlan
     public bool ListsToCompare { get; }
     public bool ChecksFields { get; }
 
+    /// <summary>The slots in <see cref="Elements"/> of the fields with the type <c>localTime</c>.</summary>
+    public int[] LocalTimeSlots { get; }
+
     /// <summary>The name and slot of each selected field, if an item can be reduced to these fields. Empty if the whole item is needed.</summary>
     public (byte[] QuotedName, int Slot)[] ProjectedFields { get; }
 
@@ -168,7 +172,7 @@ internal sealed class WindowPlan
             if (!slice.HasValue) continue;
             var due = field.IsIndex ? FieldType.List : field.Type;
             if (!IsOfType(slice.Kind, due)) return WrongType(field.Source, slice.Kind, due, slice.Of(json));
-            if (due != FieldType.Time || ItemValidator.ReadTime(json, slice, out _) is not { } bad) continue;
+            if (due is not (FieldType.Time or FieldType.LocalTime) || ItemValidator.ReadTime(json, slice, out _) is not { } bad) continue;
             if (!EventTime.TryRead(slice.Of(json), isDayFirst, out _)) return bad with { Detail = $"{field.Source}: {bad.Detail}" };
         }
 

@@ -20,6 +20,7 @@ public sealed class PipelineRun
 
     private readonly ConcurrentQueue<(string Module, ModuleInput Input)> calls = new();
     private readonly List<(string Module, JsonElement Value)> uploads = [];
+    private readonly List<(string Module, string Station, string Reason)> noResults = [];
 
     private PipelineRun()
     {
@@ -53,6 +54,10 @@ public sealed class PipelineRun
     /// <summary>Returns the uploads that would be written to the module's output topic, in order.</summary>
     public IReadOnlyList<JsonElement> UploadsOf(string module) => [.. uploads.Where(upload => upload.Module == module).Select(upload => upload.Value)];
 
+    /// <summary>Returns the module's calls that ended with <see cref="ModuleResult.NoResult"/>, in call order.</summary>
+    public IReadOnlyList<(string Station, string Reason)> NoResultsOf(string module) =>
+        [.. noResults.Where(call => call.Module == module).Select(call => (call.Station, call.Reason))];
+
     internal static PipelineRun Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null)
     {
@@ -60,8 +65,14 @@ public sealed class PipelineRun
         using var effects = new StringWriter();
         TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run.calls)), file, records,
             effects, topic: topic, settleMs: SettleMs);
-        foreach (var line in effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Where(line => line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)))
+        var lines = effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"nothing\"", StringComparison.Ordinal)))
+        {
+            var call = JsonElement.Parse(line);
+            run.noResults.Add((call.GetProperty("module").GetString()!, call.GetProperty("station").GetString()!, call.GetProperty("reason").GetString()!));
+        }
+
+        foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)))
         {
             using var effect = JsonDocument.Parse(line);
             var value = effect.RootElement.GetProperty("value").Clone();

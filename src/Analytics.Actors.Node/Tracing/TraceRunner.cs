@@ -170,7 +170,7 @@ internal sealed class TraceRunner
 
         var outcome = modules.TryGetValue(call.Module.Name, out var module) ? Run(module, call) : CallOutcome.WithoutCode;
         // Without it nobody could tell why no upload follows.
-        if (outcome.Reason == CallOutcome.NoCode)
+        if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
             Print("nothing", ("module", call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
         work.Enqueue(() => Handle(new CallReturned(call.Id, outcome, true)));
     }

@@ -50,7 +50,7 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
         {
             if (answer.Outcome is not { } outcome) return;
             if (outcome.Kind is CallOutcomeKind.Error or CallOutcomeKind.Timeout) result.TrySetException(new ModuleCallException(outcome.Reason));
-            else result.TrySetResult(ModuleResult.FromJson(outcome.Json));
+            else result.TrySetResult(outcome.Kind == CallOutcomeKind.Nothing ? ModuleResult.NoResult(outcome.Reason) : ModuleResult.FromJson(outcome.Json));
         });
         return new ValueTask<ModuleResult>(AnsweredAsync());
 

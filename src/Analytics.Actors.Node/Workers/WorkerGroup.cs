@@ -323,7 +323,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         call.End(
             message.Kind == WorkerReply.Error
                 ? new CallOutcome(CallOutcomeKind.Error, default, call.IsTimedOut ? "" : log.Raised(message.Payload))
-                : CallOutcome.Of(ModuleResult.FromJson(message.Payload)),
+                : CallOutcome.Of(message.ToResult()),
             message.Ran);
         if (slot is { LeavesSince: not null, Calls.Count: 0 }) End(slot);
     }

@@ -21,7 +21,12 @@ internal readonly record struct WorkerTask(
 /// <summary>One message from a worker.</summary>
 /// <param name="Number">The number of the call, or 0 if the message does not concern a call.</param>
 /// <param name="Ran">The call's duration. The worker reports it because calls whose outcomes arrive together finished at different times.</param>
-internal readonly record struct WorkerMessage(WorkerReply Kind, uint Number, byte[] Payload, TimeSpan Ran = default);
+internal readonly record struct WorkerMessage(WorkerReply Kind, uint Number, byte[] Payload, TimeSpan Ran = default)
+{
+    /// <summary>Returns what the module returned. The payload of <see cref="WorkerReply.Nothing"/> is the module's reason, and may be empty.</summary>
+    public ModuleResult ToResult() =>
+        Kind == WorkerReply.Nothing && Payload.Length > 0 ? ModuleResult.NoResult(Encoding.UTF8.GetString(Payload)) : ModuleResult.FromJson(Payload);
+}
 
 /// <summary>
 /// Encodes and decodes the messages on a worker's pipes. The header has the message type (1 byte), the call number, the call's duration in

@@ -47,7 +47,7 @@ internal sealed class StudiedModule : IAsyncDisposable
         {
             var result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
             return result.IsNothing
-                ? throw new BadArgumentsException($"Module {name} returned no result for station {input.Station}.")
+                ? throw new BadArgumentsException($"Module {name} returned no result for station {input.Station}: {result.Reason ?? "it gave no reason"}.")
                 : JsonNode.Parse(result.Json.Span)!;
         }
         catch (Exception failure) when (failure is ModuleCallException or ModuleLoadException)

@@ -8,8 +8,8 @@ A module is a function of one station::
         rows = module_input.get("outputPowerPerGunMax", [])[-24:]
         return {"peakKw": max((max(row) for row in rows if row), default=None)}
 
-It may be ``async``. It returns a JSON object (a dict, a dataclass; values of numpy and pandas included), or None for no
-result; raising is an error, which is retried. A third parameter named ``settings`` gets the module's settings of the
+It may be ``async``. It returns a JSON object (a dict, a dataclass; values of numpy and pandas included), or for no
+result ``NoResult("reason")`` or None; raising is an error, which is retried. A third parameter named ``settings`` gets the module's settings of the
 pipeline file; where it is annotated with a dataclass, they are checked against that.
 
 None of this package is needed at run time: the node brings its own. It is for editors, type checkers and tests.
@@ -18,9 +18,10 @@ None of this package is needed at run time: the node brings its own. It is for e
 from __future__ import annotations
 
 from contextvars import ContextVar
+from dataclasses import dataclass
 from typing import Any, Dict, List, Optional, TypedDict
 
-__all__ = ["DataQuality", "ModuleInput", "traceparent"]
+__all__ = ["DataQuality", "ModuleInput", "NoResult", "traceparent"]
 __version__ = "0.1.0"
 
 _traceparent: "ContextVar[Optional[str]]" = ContextVar("traceparent", default=None)
@@ -32,6 +33,20 @@ def traceparent() -> Optional[str]:
     Spans of your own join in with OpenTelemetry's ``TraceContextTextMapPropagator().extract({"traceparent": traceparent() or ""})``.
     """
     return _traceparent.get()
+
+
+@dataclass(frozen=True)
+class NoResult:
+    """Return this instead of None to say why there is no result: ``return NoResult("the station has no battery")``.
+
+    It is not an error, so the call is not retried. ``analytics station ID why`` shows the reason, as one line of at most 300 characters.
+    """
+
+    reason: str
+
+    def __bool__(self) -> bool:
+        """False, like None."""
+        return False
 
 
 class DataQuality(TypedDict):

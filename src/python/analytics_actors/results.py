@@ -7,9 +7,21 @@ import enum
 import json
 import math
 import threading
-from typing import Any, Callable, Dict, Iterable, Optional
+from typing import Any, Callable, Dict, Iterable, Optional, Tuple
+
+from . import NoResult
 
 DEPTH_MAX = 64
+# The node shortens a reason further. This limit only keeps a huge text out of the pipe.
+REASON_MAX = 1_000
+
+
+def to_reply(returned: Any) -> Tuple[bool, bytes]:
+    """Return True and the result as JSON, or False and the reason for no result, which may be empty."""
+    if isinstance(returned, NoResult):
+        return False, str(returned.reason)[:REASON_MAX].encode("utf-8", "replace")
+    result = to_json(returned)
+    return result is not None, result or b""
 
 
 def to_json(result: Any) -> Optional[bytes]:

@@ -41,6 +41,10 @@ class Run:
         """The module's results, a station each, ``station_id`` included."""
         return [result for upload in self.uploads(module) for result in upload.get("stations", upload.get("results", [upload.get("output")]))]
 
+    def no_results(self, module: str) -> List[Tuple[str, str]]:
+        """The calls of a module that returned ``NoResult``: (station_id, reason)."""
+        return [(effect["station"], effect["reason"]) for effect in self.effects if effect["event"] == "nothing" and effect["module"] == module]
+
     @property
     def dead_letters(self) -> List[Dict[str, Any]]:
         """What could not be used, with the reason."""

@@ -27,7 +27,7 @@ import zlib
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from . import _traceparent
-from .results import to_json
+from .results import to_reply
 from .settings import SettingsError, build, declared
 
 HEADER = struct.Struct("<BII")
@@ -142,11 +142,11 @@ class Threads:
             self.running += 1
             begun = clock()
             try:
-                result = to_json(call(payload))
+                has_result, reply = to_reply(call(payload))
             except BaseException as failure:
                 write(ERROR, number, describe(failure, self._folders), clock() - begun)
             else:
-                write(NOTHING if result is None else RESULT, number, result or b"", clock() - begun)
+                write(RESULT if has_result else NOTHING, number, reply, clock() - begun)
             self.running -= 1
 
 
@@ -195,11 +195,11 @@ class Coroutines:
         _traceparent.set(trace)
         begun = time.perf_counter()
         try:
-            result = to_json(await self._call(payload))
+            has_result, reply = to_reply(await self._call(payload))
         except BaseException as failure:
             self._channel.write(ERROR, number, describe(failure, self._folders), time.perf_counter() - begun)
         else:
-            self._channel.write(NOTHING if result is None else RESULT, number, result or b"", time.perf_counter() - begun)
+            self._channel.write(RESULT if has_result else NOTHING, number, reply, time.perf_counter() - begun)
         del self._tasks[number]
         self._next()
 

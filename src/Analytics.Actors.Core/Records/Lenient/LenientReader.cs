@@ -273,7 +273,7 @@ internal ref partial struct LenientReader
     /// <summary>Converts a string to the expected type. Returns null if the conversion is uncertain.</summary>
     private byte[]? Coerce(ReadOnlySpan<byte> quoted, ValueSchema due, int levels)
     {
-        if (due.Kind is FieldType.Any or FieldType.Text or FieldType.Time || !Utf8.IsValid(quoted)) return null;
+        if (due.Kind is FieldType.Any or FieldType.Text or FieldType.Time or FieldType.LocalTime || !Utf8.IsValid(quoted)) return null;
         var text = LenientText.Trim(JsonText.Unescape(quoted));
         if (LenientText.IsPlaceholder(text)) return JsonText.Null;
         switch (due.Kind)

@@ -129,11 +129,10 @@ internal sealed class AppendWindow : TopicWindow
     /// <summary>Takes over what still fits: the newest entries that the topic, as it is now, would accept.</summary>
     internal void Restore(EntriesState state)
     {
-        List<RejectedItem>? rejected = null;
         foreach (var entry in state.Entries)
         {
             var item = entry.Item.Memory;
-            if (ItemValidator.Check(Context, ref item, 0, ref rejected, out _, out _) is null) Add(entry.TimeMs, item.Span);
+            if (ItemValidator.CheckStored(Context, ref item, out _)) Add(entry.TimeMs, item.Span);
         }
 
         MarkChanged();
@@ -162,11 +161,16 @@ internal sealed class AppendWindow : TopicWindow
         _ => FieldsShape.Shape(plan, entries),
     };
 
-    // The orders of a span, whole.
+    // The orders of an event-time window.
     private JsonFragment ShapeItems()
     {
         var json = new JsonBuilder().StartList();
-        foreach (var entry in Entries) json.Value(entry.Item.Span);
+        foreach (var entry in Entries)
+        {
+            if (Plan.Fields.Length == 0) json.Value(entry.Item.Span);
+            else FieldsShape.WriteObject(Plan, entry.Item, json);
+        }
+
         return new JsonFragment(Context.FieldNames, [json.EndList().ToArray()]);
     }
 

@@ -182,11 +182,10 @@ internal sealed class MergeWindow : TopicWindow
     /// <summary>Takes over what the topic, as it is now, would accept.</summary>
     internal void Restore(IEnumerable<(long TimeMs, ReadOnlyMemory<byte> Item)> saved)
     {
-        List<RejectedItem>? rejected = null;
         foreach (var (timeMs, bytes) in saved)
         {
             var item = bytes;
-            if (ItemValidator.Check(Context, ref item, 0, ref rejected, out var code, out _) is not null) continue;
+            if (!ItemValidator.CheckStored(Context, ref item, out var code)) continue;
             var (validMs, untilMs) = ValidityOf(item.Span);
             Put(new Update(Entry.Of(timeMs, item.Span, Context.Pool), code, validMs, untilMs), isLast: IsLatestOfDevice);
         }
@@ -258,7 +257,7 @@ internal sealed class MergeWindow : TopicWindow
 
     // Whenever the older one counts the newer one does, and says all that it says.
     private bool Covers(in Update newer, in Update older) =>
-        Outlasts(newer, older) && (Topic.Mode != UpdateMode.Merge || ItemFields.Covers(newer.Item, older.Item));
+        Outlasts(newer, older) && (Topic.Mode != UpdateMode.Merge || ItemMerger.Covers(newer.Item, older.Item));
 
     private bool Outlasts(in Update newer, in Update older) => newer.HasStartedAt(Math.Max(asOfMs, older.FromMs)) && newer.UntilMs >= older.UntilMs;
 
@@ -268,17 +267,9 @@ internal sealed class MergeWindow : TopicWindow
         for (var i = index + 1; i < group.Count; i++)
             if (Covers(group[i], older)) return true;
         if (Topic.Mode != UpdateMode.Merge) return false;
-        var members = new ItemFields(older.Item);
-        while (members.MoveNext())
-        {
-            if (!members.HasValue) continue;
-            var isSaid = false;
-            for (var i = index + 1; i < group.Count && !isSaid; i++)
-                isSaid = Outlasts(group[i], older) && ItemFields.Has(group[i].Item, members.Name);
-            if (!isSaid) return false;
-        }
-
-        return true;
+        for (var i = index + 1; i < group.Count; i++)
+            if (Outlasts(group[i], older)) Context.Merger.Add(group[i].Entry.Item);
+        return Context.Merger.CoverTogether(older.Item);
     }
 
     // Merges the two oldest partial updates into one item.
@@ -305,26 +296,12 @@ internal sealed class MergeWindow : TopicWindow
             if (statement.HasStartedAt(timeMs) && !statement.HasEndedAt(timeMs)) counting.Add(statement);
         if (counting.Count == 0) return [];
         if (counting.Count == 1 || Topic.Mode != UpdateMode.Merge) return counting[^1].Entry.Item.ToArray();
-        var json = new JsonBuilder().StartObject();
         // Positions of one division of the day must not be mixed with those of another.
         var wholeDay = Topic.Tariff is null ? -1 : counting.FindLastIndex(statement => TariffPositions.Of(Plan, statement.Item).IsWholeDay);
         var dropsPositions = wholeDay > 0
             && counting.Take(wholeDay).Max(older => TariffPositions.Of(Plan, older.Item).Highest) > TariffPositions.Of(Plan, counting[wholeDay].Item).Highest;
-        for (var i = counting.Count - 1; i >= 0; i--)
-        {
-            var members = new ItemFields(counting[i].Item);
-            while (members.MoveNext())
-            {
-                if (dropsPositions && i < wholeDay && TariffPositions.NumberOf(Plan, members.Name) > 0) continue;
-                // One that is null is so only where nobody says more.
-                var isSaid = false;
-                for (var other = members.HasValue ? i + 1 : 0; other < counting.Count && !isSaid; other++)
-                    isSaid = other != i && ItemFields.Has(counting[other].Item, members.Name, orNull: other > i && !members.HasValue);
-                if (!isSaid) json.Name(members.Name).Value(members.Value);
-            }
-        }
-
-        return json.EndObject().ToArray();
+        foreach (var update in counting) Context.Merger.Add(update.Entry.Item);
+        return Context.Merger.Merge(dropsPositions ? wholeDay : 0);
     }
 
     private (int Start, int End) GroupOf(ReadOnlySpan<byte> device)

@@ -74,10 +74,14 @@ internal sealed class SecondsWindow : TopicWindow
         Span<long> times = items.Length <= 64 ? stackalloc long[64] : new long[items.Length];
         times = times[..items.Length];
         var accepted = 0;
+        var selected = Plan.Fields.Length == 0 ? null : new ReadOnlyMemory<byte>[items.Length];
         for (var i = 0; i < items.Length; i++)
         {
             var item = items[i];
-            if (ItemValidator.CheckStrict(Context, ref item, i, ref rejected, out _, out var time) is { } reason)
+            var rejection = selected is null
+                ? ItemValidator.CheckStrict(Context, ref item, i, ref rejected, out _, out var time)
+                : ItemValidator.CheckNew(Context, ref item, i, ref rejected, out _, out time);
+            if (rejection is { } reason)
             {
                 (rejected ??= []).Add(new RejectedItem(i, reason, items[i]));
                 times[i] = None;
@@ -86,8 +90,10 @@ internal sealed class SecondsWindow : TopicWindow
 
             times[i] = Context.Times.EntryMs(time);
             accepted++;
+            if (selected is not null) selected[i] = SelectFields(item);
         }
 
+        if (selected is not null) items = selected;
         if (accepted == 0) return new SecondsChange(default, default, 0, rejected ?? (IReadOnlyList<RejectedItem>)[]);
         lastArrivalMs = nowMs;
         var closings = default(SmallList<ClosedSecond>);
@@ -170,6 +176,13 @@ internal sealed class SecondsWindow : TopicWindow
     }
 
     protected override InputFragment? ShapeCore() => closed.IsEmpty ? null : delivered ??= new OrdersFragment(Context.FieldNames, closed.Orders.Share());
+
+    private byte[] SelectFields(ReadOnlyMemory<byte> order)
+    {
+        var json = new JsonBuilder(order.Length);
+        FieldsShape.WriteObject(Plan, order, json);
+        return json.ToArray();
+    }
 
     private long AddSecond(long number, bool isLate, in ItemGroup run, bool delivers, ref SmallList<ClosedSecond> closings)
     {

@@ -32,7 +32,8 @@ internal static class ColumnsShape
         return members.ToFragment()!;
     }
 
-    private static ReadOnlyMemory<byte> List(WindowPlan plan, ReadOnlyMemory<byte> item)
+    /// <summary>Returns the part of the item that holds the list of objects.</summary>
+    public static ReadOnlyMemory<byte> List(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         if (plan.ColumnsSlot < 0) return item;
         var found = new JsonSlice[plan.Locator.SlotCount];

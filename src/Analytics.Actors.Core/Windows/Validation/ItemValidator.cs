@@ -18,17 +18,39 @@ namespace Analytics.Actors.Core.Windows.Validation;
 /// </summary>
 internal static class ItemValidator
 {
-    /// <summary>Checks an item of a record. Stored items are only checked by <see cref="Check"/>, so that an upgrade drops none of them.</summary>
+    /// <summary>Checks an item of a record. Stored items are only checked by <see cref="CheckStored"/>, so that an upgrade drops none of them.</summary>
     public static Rejection? CheckNew(
         WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
     {
         var reason = Check(context, ref item, index, ref rejected, out device, out time);
+        if (reason is null && context.Plan.LocalTimeSlots.Length > 0) ConvertTimes(context.Plan, context.Times.Clock, ref item, ref device);
         if (reason is null) return context.Topic.Tariff is null ? null : TariffPositions.Check(context, item.Span);
         if (NullKeys.Remove(context.Plan, item.Span) is not { } numbered) return reason;
         item = numbered;
         reason = Check(context, ref item, index, ref rejected, out device, out time);
         if (reason is null) context.Times.Warn().NullKey++;
         return reason;
+    }
+
+    /// <summary>
+    /// Checks an item of a checkpoint, and returns true if the topic still accepts it. A time that was stored before its field had the type
+    /// <c>localTime</c> is converted to the topic's time zone, because the station's zone is not known while its windows are restored.
+    /// </summary>
+    public static bool CheckStored(WindowContext context, ref ReadOnlyMemory<byte> item, out JsonSlice device)
+    {
+        List<RejectedItem>? rejected = null;
+        if (Check(context, ref item, 0, ref rejected, out device, out _) is not null) return false;
+        if (context.Plan.LocalTimeSlots.Length > 0) ConvertTimes(context.Plan, context.Clock, ref item, ref device);
+        return true;
+    }
+
+    private static void ConvertTimes(WindowPlan plan, LocalClock clock, ref ReadOnlyMemory<byte> item, ref JsonSlice device)
+    {
+        item = LocalTimes.Convert(plan, clock, item);
+        if (!device.IsPresent) return;
+        var found = JsonSlice.Buffer(stackalloc JsonSlice[64], plan.Locator.SlotCount);
+        plan.Locator.TryLocate(item.Span, found);
+        device = found[plan.DeviceSlot];
     }
 
     /// <summary>Checks one item.</summary>
@@ -201,7 +223,8 @@ internal static class ItemValidator
         return null;
     }
 
-    private static IEnumerable<byte[]> TimesOf(WindowPlan plan, ReadOnlyMemory<byte> list, List<JsonSlice> elements)
+    /// <summary>Returns the values of all time fields in the elements of a columns list.</summary>
+    public static IEnumerable<byte[]> TimesOf(WindowPlan plan, ReadOnlyMemory<byte> list, List<JsonSlice> elements)
     {
         var found = new JsonSlice[plan.Elements.SlotCount];
         foreach (var slice in elements)
@@ -209,7 +232,7 @@ internal static class ItemValidator
             var element = slice.Of(list);
             if (!plan.Elements.TryLocate(element.Span, found)) continue;
             foreach (var field in plan.Fields)
-                if (field.Type == FieldType.Time && found[field.Slot].HasValue) yield return found[field.Slot].Of(element.Span).ToArray();
+                if (field.Type is FieldType.Time or FieldType.LocalTime && found[field.Slot].HasValue) yield return found[field.Slot].Of(element.Span).ToArray();
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -122,7 +123,7 @@ internal sealed class StationDiagnosis
         List<Finding> found = IsUnknown ? [OfUnknown()] :
         [
             .. OfStation(), .. OfNew(), .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false),
-            .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false),
+            .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(),
         ];
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
         var isOk = !findings.Exists(finding => finding.IsProblem);
@@ -275,6 +276,15 @@ internal sealed class StationDiagnosis
             _ => "failed",
         }
         select new Finding($"Module {module.Module} {how}: {module.Why}", "", module.Next, isProblem);
+
+    // The module's own reason may be unrelated to the topic that it lacks, or newer than the result that the station still holds.
+    private IEnumerable<Finding> OfReasons() =>
+        from module in modules
+        where module.State is Answers or Misses or Waits
+        let last = station.Recent.FirstOrDefault(outcome => outcome.Module == module.Module)
+        where last is { Outcome: Outcome.Nothing, Call: not null, Reason: not (CallOutcome.NoReason or CallOutcome.NoCode) }
+        select new Finding(
+            $"The latest call of module {module.Module} returned no result: {last.Reason}", "", $"analytics modules try {module.Module} --station {id}", false);
 
     private string Needing(List<string> topics)
     {

@@ -214,10 +214,12 @@ internal sealed class TryCommand
             var problem = result.IsNothing ? null : ModuleResult.Validate(result.Json.Span);
             if (problem is not null) throw new InvalidOperationException(problem);
             var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
-            await output.WriteLineAsync(asJson
-                ? Json(new JsonObject { ["module"] = module.Name, ["input"] = given, ["result"] = returned, ["milliseconds"] = Math.Round(took, 3) })
-                : $"Result after {ModuleCommands.CallDuration(took)}\n{(returned is null ? "  no result" : ModuleCommands.Summarize(returned.AsObject()))}")
-                .ConfigureAwait(false);
+            var text = returned is not null ? ModuleCommands.Summarize(returned.AsObject())
+                : result.Reason is null ? "  no result" : $"  no result: {result.Reason}";
+            var json = new JsonObject { ["module"] = module.Name, ["input"] = given.DeepClone(), ["result"] = returned };
+            json["milliseconds"] = Math.Round(took, 3);
+            if (result.Reason is not null) json["reason"] = result.Reason;
+            await output.WriteLineAsync(asJson ? Json(json) : $"Result after {ModuleCommands.CallDuration(took)}\n{text}").ConfigureAwait(false);
             return CommandRoot.Done;
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
