@@ -14,6 +14,7 @@ public class BenchTests
     [Theory]
     [InlineData("mix", "keyed; keyed, processor; not keyed; not keyed, against consume; not keyed, processor", "--records", "4000", "--stations", "50")]
     [InlineData("pushes", "keyed; keyed, processor; not keyed; not keyed, against consume; not keyed, processor", "--records", "1000", "--stations", "500")]
+    [InlineData("ocpp", "keyed, processor; not keyed, processor", "--records", "6000", "--stations", "10")]
     [InlineData("uc2", "keyed; keyed, processor", "--records", "20000", "--stations", "50")]
     [InlineData("shuffle", "keyed; keyed, processor; memory", "--records", "2000", "--stations", "500")]
     [InlineData("checkpoints", "200 stations; 200 stations, memory", "--stations", "200", "--seconds", "1")]

@@ -10,6 +10,7 @@ using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Demo;
+using Analytics.Actors.Tool.Demo.Ocpp;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli;
@@ -151,25 +152,34 @@ internal static class CommandRoot
         var pipeline = PipelineOption();
         var keep = new Option<string?>("--keep") { Description = "Keep the database and the node log in this directory.", HelpName = "DIR" };
         var bootstrap = BootstrapOption.Create("DEMO_BOOTSTRAP", "an embedded broker");
+        var ocpp = new Option<bool>("--ocpp")
+        {
+            Description = $"Simulate OCPP chargers with pipeline.ocpp.json, and verify the energy of every hour and gun. "
+                + $"--stations defaults to {OcppDemo.DefaultChargers}.",
+        };
         var command = new Command("demo",
             "Run the whole system on this machine: a Kafka broker, nodes, simulated stations and a live view. "
             + "Then verify that no record was lost or duplicated.")
         {
-            duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap,
+            duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap, ocpp,
         };
         command.SetAction(async (parse, cancellation) =>
         {
+            var isOcpp = parse.GetValue(ocpp);
+            if (isOcpp) CheckOcppDemo(parse, stations, nodes, rate, data, pipeline, bootstrap);
+            var pipelineFile = isOcpp ? OcppDemo.PipelineFile : parse.GetValue(pipeline);
             OptionRange.Require("--nodes", parse.GetValue(nodes), 8);
             if (parse.GetValue(nodes) > 1 && parse.GetValue(fault) is { } planted)
                 throw new BadArgumentsException($"--fault {planted} requires a single node that runs inside the demo process. Remove --nodes.");
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
             var (drop, duplicate) = Faults(parse.GetValue(fault));
-            var chosen = InputFiles.Pipeline(parse.GetValue(pipeline));
+            var chosen = InputFiles.Pipeline(pipelineFile);
             var runner = new DemoRunner(
                 new DemoOptions
                 {
                     Duration = parse.GetValue(duration),
-                    Stations = parse.GetValue(stations),
+                    IsOcpp = isOcpp,
+                    Stations = isOcpp && !IsGiven(parse, stations) ? OcppDemo.DefaultChargers : parse.GetValue(stations),
                     Rate = parse.GetValue(rate),
                     Records = parse.GetValue(data) is { } directory ? workshop.Measurements(directory, parse.GetValue(duration), chosen.TimeZone) : null,
                     Report = parse.GetValue(report),
@@ -178,14 +188,24 @@ internal static class CommandRoot
                     Seed = parse.GetValue(seed),
                     Keep = parse.GetValue(keep),
                     Nodes = parse.GetValue(nodes),
-                    BootstrapServers = parse.GetValue(bootstrap),
-                    Code = NodeConfiguration.CodeFor(parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline),
+                    BootstrapServers = isOcpp ? null : parse.GetValue(bootstrap),
+                    Code = NodeConfiguration.CodeFor(pipelineFile ?? InputFiles.DefaultPipeline),
                 },
                 chosen, Console.Out);
             return await runner.RunAsync(cancellation).ConfigureAwait(false);
         });
         return command;
     }
+
+    private static void CheckOcppDemo(ParseResult parse, Option<int> stations, Option<int> nodes, params Option[] unsupported)
+    {
+        OptionRange.Require("--stations", parse.GetValue(stations), OcppDemo.ChargersMax);
+        if ((parse.GetValue(nodes) > 1 ? nodes : Array.Find(unsupported, option => IsGiven(parse, option))) is not { } refused) return;
+        throw new BadArgumentsException($"{refused.Name} cannot be combined with --ocpp. The OCPP demo runs its own chargers and pipeline "
+            + $"on one node and an embedded broker. Remove {refused.Name}.");
+    }
+
+    private static bool IsGiven(ParseResult parse, Option option) => parse.GetResult(option) is { Implicit: false };
 
     private static Command Node()
     {

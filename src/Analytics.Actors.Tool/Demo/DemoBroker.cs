@@ -77,7 +77,7 @@ internal sealed class DemoBroker : IAsyncDisposable
             var sources = new Dictionary<string, int>(StringComparer.Ordinal);
             foreach (var (topic, partitions) in topics.Sources)
             {
-                sources[topic] = pipeline.Topics[topic].Keyed
+                sources[topic] = pipeline.FindKafkaTopic(topic)!.Keyed
                     ? (await temporary.EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false)).Partitions
                     : (await temporary.GetOrCreateAsync(topic, partitions, cancellation).ConfigureAwait(false)).Partitions;
             }
@@ -113,7 +113,7 @@ internal sealed class DemoBroker : IAsyncDisposable
     // A topic that is keyed by station has as many partitions as there are shards.
     private static async Task<int> ShardsAsync(PipelineConfiguration pipeline, int nodes, TopicAdmin admin)
     {
-        foreach (var topic in pipeline.Topics.Values.Where(topic => topic.Keyed))
+        foreach (var topic in pipeline.KafkaTopics.Where(topic => topic.Keyed))
         {
             if (await admin.GetPartitionCountAsync(topic.Name).ConfigureAwait(false) is { } count) return count;
         }

@@ -10,6 +10,9 @@ internal sealed record DemoOptions
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
     public int Stations { get; init; } = 200;
 
+    /// <summary>Simulate OCPP chargers instead of the stations of the default pipeline.</summary>
+    public bool IsOcpp { get; init; }
+
     /// <summary>Records per second after the start burst.</summary>
     public double Rate { get; init; } = 500;
 

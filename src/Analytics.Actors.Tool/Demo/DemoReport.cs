@@ -40,7 +40,7 @@ internal sealed record DemoReport
     public const int SteadyFromSecond = 10;
     private const int NamedInBrief = 4;
 
-    private static readonly JsonSerializerOptions Format = new()
+    internal static readonly JsonSerializerOptions Format = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         WriteIndented = true,

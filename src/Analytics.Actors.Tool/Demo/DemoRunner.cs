@@ -10,6 +10,7 @@ using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Tuning;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Tool.Demo.Ocpp;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
 using Microsoft.Extensions.Logging;
@@ -28,7 +29,9 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     // Charging orders wait one second for their window to close, and then for their module call.
     private const int IntervalIdlePolls = 30;
-    private static readonly TimeSpan PrepareLimit = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan PrepareLimit = TimeSpan.FromSeconds(10);
+
+    private readonly OcppDemo? ocpp = options.IsOcpp ? new OcppDemo(options, pipeline, output) : null;
 
     /// <summary>Runs the demo; the exit code: 0 all is right, 1 something is not.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation)
@@ -57,9 +60,16 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         await using var store = new SqliteCheckpointStore(Path.Combine(directory, "demo.db"));
         await using var cluster = await ClusterAsync(directory, broker, store, logging, cancellation).ConfigureAwait(false);
         if (options.Nodes == 1) await output.WriteLineAsync(cluster.Addresses).ConfigureAwait(false);
+        var exitCode = await (ocpp?.RunAsync(broker, cluster, cancellation) ?? RunStationsAsync(broker, cluster, cancellation)).ConfigureAwait(false);
+        if (options.Keep is not null) await output.WriteLineAsync($"kept: {directory}").ConfigureAwait(false);
+        return exitCode;
+    }
+
+    private async Task<int> RunStationsAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
+    {
         var sources = broker.SourcePartitions.Keys.ToHashSet(StringComparer.Ordinal);
         var ledger = new DemoLedger(pipeline, broker.Shards);
-        var view = new DemoView(cluster, ledger, pipeline, options.Duration);
+        var view = new DemoView(cluster, ledger.Progress, pipeline, options.Duration);
         var table = new LiveTable();
         using var showing = new CancellationTokenSource();
         var shown = table.RunAsync(showing.Token);
@@ -116,7 +126,6 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         };
         await output.WriteLineAsync(Screen.Fit(report.ToText(isBrief: Screen.Width is not null), Screen.Width)).ConfigureAwait(false);
         if (options.Report is { } file) await File.WriteAllTextAsync(file, report.ToJson(), CancellationToken.None).ConfigureAwait(false);
-        if (options.Keep is not null) await output.WriteLineAsync($"kept: {directory}").ConfigureAwait(false);
         return report.ExitCode;
     }
 
@@ -141,8 +150,9 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
         var plan = NodePlan.Of(NodeConfiguration.Read(files[0], new Dictionary<string, string>(), []));
         var faults = new FaultInjector(options.Drop, options.Duplicate,
-            topic => pipeline.Topics.GetValueOrDefault(topic) is { OutputOf: null, Scope: not TopicScope.Global });
-        var node = new NodeHost(plan.Options, plan.Dependencies(store, logging) with
+            topic => ocpp is not null ? topic == ocpp.Topic : pipeline.FindKafkaTopic(topic) is { OutputOf: null, Scope: not TopicScope.Global });
+        var dependencies = plan.Dependencies(store, logging);
+        var node = new NodeHost(plan.Options, (ocpp?.RecordInputs(dependencies) ?? dependencies) with
         {
             ApplyTimes = options.Drop + options.Duplicate > 0 ? faults.Times : null,
         });

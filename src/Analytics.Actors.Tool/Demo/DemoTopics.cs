@@ -21,7 +21,7 @@ internal sealed class DemoTopics(PipelineConfiguration pipeline, string group, i
     };
 
     /// <summary>Those that stations write to.</summary>
-    public IReadOnlyDictionary<string, int> Sources => pipeline.Topics.Values.Where(topic => topic.OutputOf is null)
+    public IReadOnlyDictionary<string, int> Sources => pipeline.KafkaTopics.Where(topic => topic.OutputOf is null)
         .ToDictionary(topic => topic.Name, topic => topic.Keyed ? shards : SourcePartitions, StringComparer.Ordinal);
 
     /// <summary>Those that hold the uploads of modules.</summary>

@@ -5,16 +5,24 @@ using Analytics.Actors.Tool.Demo.Verification;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>Takes a snapshot of the running demo every half second, for the live table.</summary>
-internal sealed class DemoView(IDemoCluster cluster, DemoLedger ledger, PipelineConfiguration pipeline, TimeSpan duration)
+internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readProgress, PipelineConfiguration pipeline, TimeSpan duration)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly Stopwatch elapsed = Stopwatch.StartNew();
     private readonly Dictionary<string, long> records = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> calls = new(StringComparer.Ordinal);
+    private TimeSpan? total;
 
     /// <summary>Starting, running, draining.</summary>
     public string Phase { get; set; } = "starting";
+
+    /// <summary>Starts the phase that the duration refers to.</summary>
+    public void StartRunning()
+    {
+        total = elapsed.Elapsed + duration;
+        Phase = "running";
+    }
 
     public async Task RunAsync(LiveTable table, CancellationToken cancellation)
     {
@@ -32,11 +40,11 @@ internal sealed class DemoView(IDemoCluster cluster, DemoLedger ledger, Pipeline
     private async Task<DemoSnapshot> TakeAsync()
     {
         var counters = await cluster.ReadAsync().ConfigureAwait(false);
-        var progress = ledger.Progress();
+        var progress = readProgress();
         return new DemoSnapshot
         {
             Elapsed = elapsed.Elapsed,
-            Duration = duration,
+            Duration = total ?? duration,
             Phase = Phase,
             Nodes = cluster.Nodes,
             Ended = cluster.Ended,
@@ -46,7 +54,7 @@ internal sealed class DemoView(IDemoCluster cluster, DemoLedger ledger, Pipeline
             Faults = progress.UploadFaults,
             LatencyP50Ms = progress.LatencyP50Ms,
             LatencyP99Ms = progress.LatencyP99Ms,
-            Topics = pipeline.Topics.Values.Where(topic => counters.FetchedByTopic.ContainsKey(topic.Name) || topic.OutputOf is null)
+            Topics = pipeline.KafkaTopics.Where(topic => counters.FetchedByTopic.ContainsKey(topic.Name) || topic.OutputOf is null)
                 .Select(topic => Topic(topic.Name, counters, counters.LagByTopic.GetValueOrDefault(topic.Name))).ToList(),
             Modules = pipeline.Modules.Values.Where(module => module.Enabled)
                 .Select(module => Module(module, counters, counters.OpenBatchesByModule.GetValueOrDefault(module.Name))).ToList(),

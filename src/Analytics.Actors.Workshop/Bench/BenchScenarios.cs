@@ -8,8 +8,8 @@ internal static class BenchScenarios
 {
     public static IReadOnlyList<IBenchScenario> All =>
     [
-        new MixScenario(), new PushesScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(), new LatencyScenario(),
-        new AnalyzeScenario(), new PythonScenario(), new RestartScenario(), new IdleScenario(),
+        new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
+        new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new RestartScenario(), new IdleScenario(),
         .. InProcessScenario.All,
     ];
 

@@ -24,7 +24,9 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
 
     /// <summary>Reads so many records of these partitions from their beginnings, one <c>Consume</c> after the other.</summary>
     /// <param name="uncounted">What the first so many records take does not count.</param>
-    public RawOutcome Consume(IReadOnlyList<CorePartition> partitions, long records, CancellationToken cancellation, long uncounted = 0)
+    /// <param name="read">Receives the value of each record.</param>
+    public RawOutcome Consume(
+        IReadOnlyList<CorePartition> partitions, long records, CancellationToken cancellation, long uncounted = 0, Action<byte[]?>? read = null)
     {
         using var consumer = NewConsumer();
         Connect(consumer, partitions);
@@ -34,7 +36,8 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
         for (var count = 0L; count < records; count++)
         {
             if (count == uncounted) meter.Start();
-            Next(consumer, count, records, cancellation);
+            var record = Next(consumer, count, records, cancellation);
+            read?.Invoke(record.Message.Value);
         }
 
         return meter.Stop(records - uncounted);

@@ -57,6 +57,20 @@ public sealed class WorkloadTests
     }
 
     [Fact]
+    public void An_OCPP_frame_has_five_measurands_and_each_gun_reports_once_per_minute()
+    {
+        var workload = new OcppWorkload(3);
+        var (first, next) = (workload.At(0), workload.At(3 * OcppWorkload.Guns));
+        next.Key.ShouldBe(first.Key);
+        (next.TimestampMs - first.TimestampMs).ShouldBe(60_000);
+        using var frame = JsonDocument.Parse(next.Value);
+        frame.RootElement[2].GetString().ShouldBe("MeterValues");
+        var values = frame.RootElement[3].GetProperty("meterValue")[0].GetProperty("sampledValue");
+        values.EnumerateArray().Select(value => value.GetProperty("measurand").GetString()).Distinct().Count().ShouldBe(5);
+        workload.Configuration(keyed: true).FindKafkaTopic(OcppWorkload.Topic)!.Keyed.ShouldBeTrue();
+    }
+
+    [Fact]
     public void The_mix_has_the_shares_and_sizes_of_its_definition()
     {
         var workload = new MixWorkload();

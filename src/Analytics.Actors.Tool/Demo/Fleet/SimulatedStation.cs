@@ -48,8 +48,12 @@ internal enum SiteKind { City, Residential, Highway }
 /// <summary>Fixed equipment for a simulated station, which replaces the random choice.</summary>
 /// <param name="HostPrefix">The prefix of the host codes.</param>
 /// <param name="Decimals">The number of decimals in device measurements.</param>
-/// <param name="Load">The typical share of the installed power in use, at any time of day.</param>
-internal sealed record StationPlan(int Hosts, string HostPrefix, int ModulesPerHost, int Guns, int Storages, int Decimals, double Load);
+/// <param name="Load">The typical share of the installed power in use at any time of day, or null for the daily curve of the site.</param>
+internal sealed record StationPlan(int Hosts, string HostPrefix, int ModulesPerHost, int Guns, int Storages, int Decimals, double? Load)
+{
+    /// <summary>The station id, or null for a generated one.</summary>
+    public string? Id { get; init; }
+}
 
 /// <summary>
 /// A simulated station: its equipment, and its load as a function of time. Past hours are a pure function of the seed, so every push of the history
@@ -86,6 +90,7 @@ internal sealed class SimulatedStation
             6 => (0L, string.Create(CultureInfo.InvariantCulture, $"深圳-{index:0000}")),
             _ => (0L, string.Create(CultureInfo.InvariantCulture, $"ST{index:00000}")),
         };
+        if (plan?.Id is { } id) (IntegerId, Id) = (0, id);
         if (IntegerId != 0) Id = IntegerId.ToString(CultureInfo.InvariantCulture);
         SingleEvent = Expectation.Of(Id);
 
@@ -155,7 +160,7 @@ internal sealed class SimulatedStation
     /// <summary>Returns the typical share of the installed power in use, by hour of the day and day of the week.</summary>
     public double TypicalLoad(long nowMs)
     {
-        if (plan is not null) return plan.Load;
+        if (plan?.Load is { } load) return load;
         var local = LocalTime(nowMs);
         var table = Site switch { SiteKind.City => City, SiteKind.Residential => Residential, _ => Highway };
         var between = local.Minute / 60.0;
