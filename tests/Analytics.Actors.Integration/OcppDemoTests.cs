@@ -12,7 +12,8 @@ public class OcppDemoTests
         using var folder = new TestFolder();
         var report = await DemoReports.RunAsync(folder, 0, "--ocpp", "--stations", "6", "--duration", "1s");
         report.GetProperty("verdict").GetString().ShouldBe("passed");
-        report.GetProperty("modules").EnumerateArray().Select(module => module.GetProperty("stations_with_result").GetInt32()).ShouldBe(Enumerable.Repeat(6, 9));
+        report.GetProperty("modules").EnumerateArray().Select(module => module.GetProperty("stations_with_result").GetInt32())
+            .ShouldBe(Enumerable.Repeat(6, 9));
         var energy = report.GetProperty("energy");
         energy.GetProperty("gun_hours").GetInt32().ShouldBeGreaterThanOrEqualTo(15 * 15 * 24);
         energy.GetProperty("charged_kwh").GetDouble().ShouldBeGreaterThan(1_000);

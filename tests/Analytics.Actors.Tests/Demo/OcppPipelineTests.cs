@@ -46,7 +46,8 @@ public sealed class OcppPipelineTests
     public void The_four_views_read_one_topic_and_the_grid_has_the_default_size()
     {
         foreach (var (name, view) in Views) (pipeline.Topics[name].SourceName, pipeline.Topics[name].Ocpp).ShouldBe(("ocpp-frames", view));
-        var (power, usual) = (pipeline.Topics[ScheduleTopics.RealtimeData], InputFiles.Pipeline(InputFiles.ShippedPipeline).Topics[ScheduleTopics.RealtimeData]);
+        var power = pipeline.Topics[ScheduleTopics.RealtimeData];
+        var usual = InputFiles.Pipeline(InputFiles.ShippedPipeline).Topics[ScheduleTopics.RealtimeData];
         (power.PeriodMs, power.Window).ShouldBe((usual.PeriodMs, usual.Window));
     }
 
@@ -63,7 +64,8 @@ public sealed class OcppPipelineTests
             $$"""{"topic":"{{frame.Topic}}","key":"{{frame.Key}}","timestamp":{{frame.TimestampMs}},"value":{{Encoding.UTF8.GetString(frame.Value)}}}"""));
         var run = await CommandRun.RunAsync("trace", "--pipeline", OcppDemo.PipelineFile, "--records", folder.File("frames.jsonl"));
         run.Code.ShouldBe(0, run.Error);
-        var events = run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToLookup(line => (string)line["event"]!);
+        var events = run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)
+            .ToLookup(line => (string)line["event"]!);
         events["call"].Select(call => (string)call["module"]!).Distinct().ShouldBe(expected, ignoreOrder: true);
         events["dead-letter"].ShouldBeEmpty();
     }

@@ -14,6 +14,9 @@ internal sealed class ChargerFleet
     public const int PastDays = 15;
     private const long HourMs = 3_600_000, TransferMs = 200;
 
+    private static readonly string[] DeviceTopics =
+        [ScheduleTopics.Pv, ScheduleTopics.Storage, ScheduleTopics.HostDcdc, ScheduleTopics.HostAcdc, ScheduleTopics.Meter];
+
     private readonly string topic;
     private readonly Queue<DemoRecord> published = new();
     private readonly PayloadWriter payloads = new();
@@ -70,7 +73,7 @@ internal sealed class ChargerFleet
         {
             yield return Record(ScheduleTopics.CarPrice, site, nowMs, payloads.List([site], nowMs, "fee", payloads.Price));
             yield return Record(ScheduleTopics.Weather, site, nowMs, payloads.List([site], nowMs, "weather", payloads.Weather));
-            foreach (var device in (string[])[ScheduleTopics.Pv, ScheduleTopics.Storage, ScheduleTopics.HostDcdc, ScheduleTopics.HostAcdc, ScheduleTopics.Meter])
+            foreach (var device in DeviceTopics)
             {
                 payloads.Device(device, site, 0, nowMs);
                 yield return Record(device, site, nowMs, payloads.Take());

@@ -38,7 +38,7 @@ internal sealed class EnergyLedger(long startMs, LocalClock timeZone)
     private readonly List<(string Charger, string Gun)> guns = [];
     private readonly Dictionary<GunHour, double> chargedKwh = [];
     private readonly HashSet<(string Charger, long StartMs)> outages = [];
-    private long endMs = startMs;
+    private long endMs;
 
     public void AddGun(string charger, int gun) => guns.Add((charger, NameOf(gun)));
 

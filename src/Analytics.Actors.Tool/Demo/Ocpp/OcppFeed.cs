@@ -82,5 +82,6 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
         }
     }
 
-    private async Task<IEnumerable<AppliedChecksum>> AppliedAsync() => (await cluster.ChecksumsAsync().ConfigureAwait(false)).Where(mark => mark.Topic == topic);
+    private async Task<IEnumerable<AppliedChecksum>> AppliedAsync() =>
+        (await cluster.ChecksumsAsync().ConfigureAwait(false)).Where(mark => mark.Topic == topic);
 }

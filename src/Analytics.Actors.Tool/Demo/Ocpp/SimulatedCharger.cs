@@ -110,7 +110,8 @@ internal sealed class SimulatedCharger
     {
         // The register also counts the standby consumption between sessions, which is not charged energy.
         registersWh[gun - 1] += random.Next(20, 80);
-        var (idTag, peakKw) = (random.Next(1 << 16).ToString("X8", CultureInfo.InvariantCulture), Site.Guns[gun - 1].RatedKw * (0.2 + 0.5 * random.NextDouble()));
+        var idTag = random.Next(1 << 16).ToString("X8", CultureInfo.InvariantCulture);
+        var peakKw = Site.Guns[gun - 1].RatedKw * (0.2 + 0.5 * random.NextDouble());
         var session = new ChargerSession(++sessionCount, gun, idTag, registersWh[gun - 1], NowMs + Between(20 * MinuteMs, 80 * MinuteMs), peakKw)
         {
             PowerKw = peakKw, MeteredMs = NowMs,
