@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.CommandLines;
+using Analytics.Actors.Tests.Configuration;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Tool.Demo.Ocpp;
 
@@ -58,11 +59,11 @@ public sealed class OcppPipelineTests
         var available = Views.Keys.Concat(expected.Select(module => pipeline.Modules[module].OutputTopic)).ToList();
         foreach (var module in expected) pipeline.Modules[module].RequiredTopics.ShouldBeSubsetOf(available, module);
 
-        using var folder = new TestFolder();
+        using var folder = new ConfigurationFolder();
         var fleet = new ChargerFleet("ocpp-frames", 1, TestSeed.Value, pipeline.TimeZone, 1_762_214_400_000);
-        await File.WriteAllLinesAsync(folder.File("frames.jsonl"), fleet.FramesUntil(fleet.StartMs + 24 * 3_600_000).Select(frame =>
+        await File.WriteAllLinesAsync(folder.In("frames.jsonl"), fleet.FramesUntil(fleet.StartMs + 24 * 3_600_000).Select(frame =>
             $$"""{"topic":"{{frame.Topic}}","key":"{{frame.Key}}","timestamp":{{frame.TimestampMs}},"value":{{Encoding.UTF8.GetString(frame.Value)}}}"""));
-        var run = await CommandRun.RunAsync("trace", "--pipeline", OcppDemo.PipelineFile, "--records", folder.File("frames.jsonl"));
+        var run = await CommandRun.RunAsync("trace", "--pipeline", OcppDemo.PipelineFile, "--records", folder.In("frames.jsonl"));
         run.Code.ShouldBe(0, run.Error);
         var events = run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)
             .ToLookup(line => (string)line["event"]!);

@@ -18,7 +18,10 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
     public static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(60);
 
     // A frame has less than 1 KB on average, and the embedded broker retains 5 MB per partition.
-    private const int BacklogMax = 3_000, CheckEvery = 500;
+    private const int BacklogMax = 1_000, CheckEvery = 250;
+
+    // Every past hour triggers module calls. Without this limit, the calls would queue up beyond the deadline of their batches.
+    private const int OpenBatchesMax = 300;
 
     private readonly ConcurrentDictionary<int, EventChecksum> acknowledged = new();
     private readonly ConcurrentQueue<string> failures = new();
@@ -74,9 +77,10 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
             cancellation.ThrowIfCancellationRequested();
             if (cluster.Failure.IsFaulted) await cluster.Failure.ConfigureAwait(false);
             var applied = (await AppliedAsync().ConfigureAwait(false)).Sum(mark => mark.Count);
-            if (Frames - dropped - applied <= backlogMax) return;
+            var open = (await cluster.ReadAsync().ConfigureAwait(false)).OpenBatchesByModule.Values.Sum();
+            if (Frames - dropped - applied <= backlogMax && open <= OpenBatchesMax) return;
             if (applied > before) stalled.Restart();
-            if (stalled.Elapsed > StallLimit) throw new TimeoutException($"the node applied only {applied} of {Frames} frames");
+            if (stalled.Elapsed > StallLimit) throw new TimeoutException($"the node applied only {applied} of {Frames} frames, and has {open} open batches");
             before = applied;
             await Task.Delay(20, cancellation).ConfigureAwait(false);
         }
