@@ -36,7 +36,7 @@ internal sealed class SampleJournal
         SampleCodec.WriteSigned(Encoding.UTF8.GetByteCount(key), prefix, ref length);
         length += Encoding.UTF8.GetBytes(key, prefix[length..]);
         levels[0] = [.. levels[0], .. prefix[..length], .. encoded];
-        for (var level = 0; levels[level].Length > Capacities[level]; level++)
+        for (var level = 0; !NeedsSnapshot && levels[level].Length > Capacities[level]; level++)
         {
             if (level == LevelCount - 1) RequireSnapshot();
             else (levels[level + 1], levels[level], changedLevels) = ([.. levels[level + 1], .. levels[level]], [], Math.Max(changedLevels, level + 2));
