@@ -30,7 +30,7 @@ internal sealed partial class Transform
         TransformFunctions.Register(library.FunctionRepository, budget);
         try
         {
-            expression = MeteredExpression.Wrap(library.Parse(text), budget);
+            expression = MeteredExpression.Wrap(library.Parse(ForLibrary(text)), budget);
         }
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
         {
@@ -53,6 +53,26 @@ internal sealed partial class Transform
             var message = WithoutPrefix(cause.GetBaseException().Message);
             throw new TransformException(message.Length <= CauseLengthMax ? message : $"{message[..CauseLengthMax]} [...]", cause);
         }
+    }
+
+    // The library gives "*" the precedence of a wildcard even where it multiplies, so "a * value.b" would mean "(a * value).b". The multiplication
+    // sign has the right precedence. The library also converts a time in a JSON literal to another format.
+    private static string ForLibrary(string text)
+    {
+        var characters = text.ToCharArray();
+        var followsOperand = false;
+        foreach (Match match in Token().Matches(text))
+        {
+            var token = match.Value;
+            if (token[0] == '`' && QuotedTime().IsMatch(token))
+                throw new TransformException($"error at position {match.Index + 1}: write a time in single quotes, such as '2025-11-04T00:00:00Z'");
+            var multiplies = token == "*" && followsOperand;
+            if (multiplies) characters[match.Index] = '\u00D7';
+            var isKeyword = token == "in" && followsOperand;
+            followsOperand = !multiplies && !isKeyword && (char.IsAsciiLetterOrDigit(token[0]) || "_`'\")]}@$*".Contains(token[0], StringComparison.Ordinal));
+        }
+
+        return new string(characters);
     }
 
     private static string DescribeSyntaxError(string text, string message)
@@ -81,6 +101,12 @@ internal sealed partial class Transform
 
     [GeneratedRegex(@"(?:function named|the function) (\w+)")]
     private static partial Regex FunctionName();
+
+    [GeneratedRegex("""`(?:\\.|[^`\\])*`|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\$?\w+|\S""", RegexOptions.Singleline)]
+    private static partial Regex Token();
+
+    [GeneratedRegex(@"""\d{4}-\d\d-\d\dT\d")]
+    private static partial Regex QuotedTime();
 
     [GeneratedRegex(@"the variable \$(\w+)")]
     private static partial Regex VariableName();

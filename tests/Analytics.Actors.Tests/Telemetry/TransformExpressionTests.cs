@@ -1,0 +1,126 @@
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Transforms;
+using Analytics.Actors.Tests.Pipeline;
+
+namespace Analytics.Actors.Tests.Telemetry;
+
+/// <summary>Tests the results, the error messages and the limits of JMESPath expressions.</summary>
+public class TransformExpressionTests
+{
+    private const string Document = """
+        {"id":1234567890123456789,"huge":12345678901234567890123,"at":"2025-11-04T08:00:00.000+08:00","n":2,"whole":4.0,"ms":1762214400123,
+         "list":[{"t":1762214400002,"at":"b","w":null},{"t":1762214400001,"at":"a","w":5}],"digits":[0,1,2,3,4]}
+        """;
+
+    public static TheoryData<string> ExpensiveExpressions => new(
+        "pad_left('', `2000000000`)", "pad_right('', `2000000000`)", "replace(text, 'a', text)", "join(text, words)", "split(pad_left('', `900000`), '')",
+        "words[*].[$.words[*].[$.words[*]]]", "words[*].[$.nulls[]]", "words[?$.words[?$.words[?@ == 'x']]]", "map(&map(&$.text, $.words), words)",
+        "words[*].[$.named]", "words[*].[$.text[0:1]]", "contains(pad_left('', `400000`), pad_left('x', `200000`))",
+        string.Join(" | ", Enumerable.Repeat("[@, @]", 60)), "text | " + string.Join(" | ", Enumerable.Repeat("join('', [@, @])", 60)),
+        "text | " + string.Join(" | ", Enumerable.Repeat("to_string([@])", 60)));
+
+    [Theory]
+    [InlineData("[id, huge, to_string(id), id == `1234567890123456788`]", """[1234567890123456789,12345678901234567890123,"1234567890123456789",false]""")]
+    [InlineData("[at, '2025-11-04T00:00:00Z']", """["2025-11-04T08:00:00.000+08:00","2025-11-04T00:00:00Z"]""")]
+    [InlineData("[pow(`10`, n), pow(n, `-1`), `1.5` * pow(`10`, `3`)]", "[100,0.5,1500]")]
+    [InlineData("[n * n == `4`, whole == `4`, to_string(n + n), ms * `1000`]", """[true,true,"4",1762214400123000]""")]
+    [InlineData("[ms // `10`, `-3` // n, abs(`0` - ms), abs(ms), abs(`-0.5`)]", "[176221440012,-2,1762214400123,1762214400123,0.5]")]
+    [InlineData("[sort_by(list, &t)[*].at, max_by(list, &at).t, min_by(list, &t).at, sort(`[1, 0.5]`)]", """[["a","b"],1762214400002,"a",[0.5,1]]""")]
+    [InlineData("[n * $.whole, `8` / n * n, n*list[1].w + n, 'a * b', list[1].*]", """[8,8,12,"a * b",[1762214400001,"a",5]]""")]
+    [InlineData("let $in = n in * | length(@) * $in", "16")]
+    [InlineData("[list[*].w, sum(list[].w)]", "[[5],5]")]
+    [InlineData("""merge(`{"a":[1],"b":{"c":1}}`, absent, `{"a":[2],"b":{"d":2}}`)""", """{"a":[2],"b":{"d":2}}""")]
+    [InlineData("[replace('a.b.c', '.', '$_'), replace('a.b.c', '.', '', `1`)]", """["a$_b$_c","ab.c"]""")]
+    [InlineData("[split('a-b-c', '-', `1`), split('a-b-c', '-'), pad_left('7', n, '0'), pad_left('7', n)]", """[["a","b-c"],["a","b","c"],"07"," 7"]""")]
+    [InlineData("[digits[1:3], digits[::-2], digits[-2:], digits[0:2147483647:2], digits[9:], at[:4], n[:1]]", """[[1,2],[4,2,0],[3,4],[0,2,4],[],"2025",null]""")]
+    [InlineData("let $factor = n in digits[?@ > `2`].[@ * $factor, $.n]", "[[6,2],[8,2]]")]
+    public void An_expression_has_the_result_that_the_specification_defines(string expression, string expected) =>
+        Evaluate(expression, Document).ShouldBe(expected);
+
+    [Theory]
+    [InlineData("pow('2', n)", "function pow expects two numbers")]
+    [InlineData("pow(`10`, `999`)", "not a finite number")]
+    [InlineData("n / `0`", "not-a-number")]
+    [InlineData("sort(list)", "function sort expects")]
+    [InlineData("sort_by(list, t)", "function sort_by expects")]
+    [InlineData("merge(list)", "function merge expects")]
+    public void A_failed_evaluation_names_its_cause(string expression, string cause) =>
+        Should.Throw<TransformException>(() => Evaluate(expression, Document)).Message.ShouldContain(cause);
+
+    [Theory]
+    [InlineData("value..a", "position 7")]
+    [InlineData("{a: value.a,\n b value.b}", "position 17")]
+    [InlineData("'é' * value..a", "position 13")]
+    [InlineData("a > `\"2025-11-04T00:00:00Z\"`", "position 5")]
+    [InlineData("value.a ==", "ends unexpectedly at position 11")]
+    [InlineData("value | nothing(a)", "position 9")]
+    [InlineData("value | pow(a)", "position 9")]
+    [InlineData("value.a[0:5:0]", "position 13")]
+    [InlineData("{a: $value.a}", "position 5")]
+    [InlineData("value.a == `{`", "position 12")]
+    public void Config_check_names_the_position_of_an_error(string expression, string position)
+    {
+        var run = PipelineFiles.Check(PipelineFiles.WithTopic($"\"transform\": {JsonSerializer.Serialize(expression)}"));
+        run.ExitCode.ShouldBe(2);
+        run.Error.ShouldContain("topics.T.transform");
+        run.Error.ShouldMatch($@"{position}\b");
+    }
+
+    // Allocated bytes stand in for time, which depends on the machine.
+    [Theory]
+    [MemberData(nameof(ExpensiveExpressions))]
+    public void An_expensive_expression_fails_early(string expression)
+    {
+        var document = JsonSerializer.Serialize(new
+        {
+            text = new string('a', 20_000), words = Enumerable.Repeat("a", 2_000), nulls = new string?[2_000],
+            named = new Dictionary<string, int> { [new string('n', 20_000)] = 1 },
+        });
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Should.Throw<TransformException>(() => Evaluate(expression, document)).Message.ShouldContain("too much data");
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(100_000_000);
+    }
+
+    [Fact]
+    public void A_large_record_can_be_reshaped()
+    {
+        var document = JsonSerializer.Serialize(new { site = "S", rows = Enumerable.Range(0, 10_000).Select(row => new { gun = row, w = row % 2 }) });
+        Evaluate("rows[?w > `0`].{stationId: $.site, gun: gun, kw: w / `1000`} | length(@)", document).ShouldBe("5000");
+    }
+
+    [Theory]
+    [InlineData("!", "a", "", 8_000)]
+    [InlineData("a||(", "a", ")", 1_600)]
+    [InlineData("[", "a", "]", 4_000)]
+    [InlineData("", "a", ".a", 4_000)]
+    [InlineData("", "a", "[]", 4_000)]
+    [InlineData("abs(", "a", ")", 1_600)]
+    public void A_deeply_nested_expression_is_refused(string before, string middle, string after, int depth)
+    {
+        var expression = string.Concat(Enumerable.Repeat(before, depth)) + middle + string.Concat(Enumerable.Repeat(after, depth));
+        FailureOnSmallStack(() => _ = new Transform(expression)).ShouldContain("nested");
+    }
+
+    [Fact]
+    public void A_deeply_nested_value_is_refused()
+    {
+        static string Nested(int depth, string middle) => new string('[', depth) + middle + new string(']', depth);
+        JsonTokens.Parse(Encoding.UTF8.GetBytes(Nested(100_000, ""))).ShouldBeNull();
+        FailureOnSmallStack(() => _ = new Transform($"`{Nested(4_000, "")}`")).ShouldContain("position 1");
+        var growing = new Transform(string.Join('|', Enumerable.Repeat(Nested(80, "@"), 48)));
+        FailureOnSmallStack(() => growing.Evaluate(1, Transform.ValueBytesMax)).ShouldContain("nested too deeply");
+    }
+
+    private static string FailureOnSmallStack(Action action)
+    {
+        Exception? failure = null;
+        var thread = new Thread(() => failure = Record.Exception(action), 1024 * 1024);
+        thread.Start();
+        thread.Join();
+        return failure.ShouldBeOfType<TransformException>().Message;
+    }
+
+    private static string Evaluate(string expression, string document) => Encoding.UTF8.GetString(
+        JsonTokens.Serialize(new Transform(expression).Evaluate(JsonTokens.Parse(Encoding.UTF8.GetBytes(document))!, document.Length)).Span);
+}
