@@ -15,7 +15,7 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// </summary>
 internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeline, TextWriter output)
 {
-    public const int DefaultChargers = 12, ChargersMax = 1_000;
+    public const int DefaultChargers = 6, ChargersMax = 1_000;
     private const string RecordedModule = "load_prediction";
     private const int ExamplesShown = 3;
     private static readonly TimeSpan SiteInterval = TimeSpan.FromSeconds(10), PollInterval = TimeSpan.FromMilliseconds(100);
