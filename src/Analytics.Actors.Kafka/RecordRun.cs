@@ -53,6 +53,9 @@ internal sealed class RecordRun
         else Interlocked.Add(ref pooledRecords, -records.Capacity);
     }
 
+    /// <summary>Gives a record its <see cref="Headers"/>, so that a transform can read them.</summary>
+    public void AttachHeaders(int index) => records[index] = records[index] with { Headers = RecordHeader.AsText(Headers![index]) };
+
     /// <summary>Replaces the value or the key of the last record; null keeps it.</summary>
     internal void ReplaceLast(byte[]? value, byte[]? key)
     {

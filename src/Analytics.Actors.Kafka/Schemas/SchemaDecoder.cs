@@ -86,7 +86,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         "unknown-schema",
         $"Schema {id} (subject {subject}) was not found in the schema registry, or access was denied. Register the schema and replay the dead letters.");
 
-    private static RegistryUse UseOf(string topic, ShardSettings? settings) => settings?.Pipeline.Topics.GetValueOrDefault(topic)?.Registry ?? RegistryUse.Both;
+    private static RegistryUse UseOf(string topic, ShardSettings? settings) => settings?.Pipeline.FindKafkaTopic(topic)?.Registry ?? RegistryUse.Both;
 
     // Returns true if the record has changed.
     private bool Decode(ref LogRecord record, ShardSettings? settings, ref SchemaRequest? missing)
@@ -113,8 +113,12 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     {
         if (WireMessages.Read(ReplayedRecord.Parser, record.Value.Span, out _) is not { From: { Item: false } from } replayed) return false;
         var log = $"{record.Partition.Topic}:{record.Partition.Partition}";
-        if (DecodeValue(replayed.Value.Memory, from.Topic, log, record.Offset, settings, ref missing) is not var (json, failure)) return false;
-        replayed.Value = UnsafeByteOperations.UnsafeWrap(json);
+        // The dead letter of a derived declaration names the declaration, and may wrap the value together with its key and headers.
+        var topic = settings.Pipeline.FindWindow(from.Topic)?.SourceName ?? from.Topic;
+        var original = new LogRecord(record.Partition, record.Offset, replayed.TimestampMs, replayed.Value.Memory);
+        if (settings.Pipeline.Sources.ContainsKey(topic)) original = RecordDocument.FromDeadLetter(original);
+        if (DecodeValue(original.Value, topic, log, record.Offset, settings, ref missing) is not var (json, failure)) return false;
+        replayed.Value = UnsafeByteOperations.UnsafeWrap(RecordDocument.ForDeadLetter(original with { Value = json }));
         record = record with { Value = replayed.ToByteArray(), Encoded = new EncodedValue(record.ValueInLog, failure) };
         return true;
     }

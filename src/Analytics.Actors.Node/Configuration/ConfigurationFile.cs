@@ -55,6 +55,17 @@ internal static class ConfigurationFile
     public static PipelineReadResult ReadPipeline(string file)
     {
         var problems = new ConfigurationProblems(file);
-        return ReadJson(file, problems) is { } text ? PipelineReader.Read(Encoding.UTF8.GetBytes(text), file) : new PipelineReadResult(null, problems.Errors);
+        return ReadJson(file, problems) is { } text ? ReadPipeline(text, file) : new PipelineReadResult(null, problems.Errors);
+    }
+
+    /// <summary>Reads the text that a pipeline file has or is about to get, together with the CSV files of its lookups.</summary>
+    public static PipelineReadResult ReadPipeline(string text, string file)
+    {
+        var (problems, notes) = (new List<ConfigurationProblem>(), new ConfigurationProblems(file));
+        if (LookupFiles.Embed(text, file, problems, notes) is not { } complete) return new PipelineReadResult(null, problems);
+        var result = PipelineReader.Read(Encoding.UTF8.GetBytes(complete), file);
+        return result.Configuration is { } pipeline && notes.Warnings.Count > 0
+            ? new PipelineReadResult(pipeline with { Warnings = [.. pipeline.Warnings, .. notes.Warnings] }, [])
+            : result;
     }
 }

@@ -36,6 +36,14 @@ internal static class InputFiles
         return ConfigurationFile.ReadJson(file, problems) ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems.Errors));
     }
 
+    /// <summary>Returns the text of a pipeline file as a cluster stores it, with the entries of its lookup files. Never write it back to the file.</summary>
+    /// <exception cref="BadArgumentsException">The pipeline file or a lookup file cannot be read.</exception>
+    public static string PipelineText(string file)
+    {
+        List<ConfigurationProblem> problems = [];
+        return LookupFiles.Embed(Json(file), file, problems) ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems));
+    }
+
     /// <summary>The text of a file of records; what is wrong with it ends the verb with exit code 2.</summary>
     /// <param name="file">Its path; <c>-</c>: standard input.</param>
     /// <param name="encoding">What <c>--encoding</c> says.</param>

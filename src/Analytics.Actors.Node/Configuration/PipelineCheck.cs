@@ -16,9 +16,11 @@ internal static class PipelineCheck
                 $"must be a pool that the node configuration defines: {ConfigurationValue.Alternatives([.. node.Pools.Keys])}");
         }
 
-        foreach (var topic in pipeline.Topics.Values.Where(topic => topic.Name.StartsWith($"{node.Group}.", StringComparison.Ordinal)))
+        var readers = pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values.Where(window => window is { Lookup: not null, Source: not null }));
+        foreach (var topic in readers.Where(topic => topic.SourceName.StartsWith($"{node.Group}.", StringComparison.Ordinal)))
         {
-            problems.Add(ConfigurationProblems.Join("topics", topic.Name), topic.Name,
+            var path = topic.IsDeviceWindow ? ConfigurationProblems.Join("lookups", topic.Lookup!.Name) : ConfigurationProblems.Join("topics", topic.Name);
+            problems.Add(topic.Source is null ? path : ConfigurationProblems.Join(path, "source"), topic.SourceName,
                 $"must not start with \"{node.Group}.\", because this prefix is reserved for the group's internal topics");
         }
 

@@ -29,7 +29,8 @@ internal sealed class NodeMetrics : IDisposable
 
     private readonly Meter meter = new(MeterName);
     private readonly Counter<long> processed, errors, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers, fetched,
-        records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, noticed, withoutValue, dependencyInputs, checkpointFailures;
+        records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, noticed, withoutValue, dependencyInputs, checkpointFailures,
+        skipped;
     private readonly Histogram<double> shardMoveSeconds, processingSeconds, availabilityRatio, callSeconds, produceSeconds, checkpointSeconds;
     private readonly Histogram<long> batchStations, checkpointBytes, checkpointShards;
     private readonly Gauge<long> missingTopics, failedTopics, pendingCalls;
@@ -90,8 +91,11 @@ internal sealed class NodeMetrics : IDisposable
         lateItems = meter.CreateCounter<long>("data_analysis_late_items_total", null,
             "Charging orders that arrived after the second that they belong to had already been delivered to modules, by topic.");
         noticed = meter.CreateCounter<long>("data_analysis_noticed_total", null,
-            "Warnings about the timestamps, keys or ids of entries, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, same-key, "
-                + "no-keys, beyond, other-unit, finer, partial, timestamp, unknown-time-zone, id-of-key, id-as-fraction.");
+            "Warnings about the timestamps, keys, values or ids of entries, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, "
+                + "same-key, no-keys, null-key, no-series, beyond, other-unit, finer, partial, erased, tariff-positions, timestamp, unknown-time-zone, "
+                + "id-of-key, id-as-fraction, counter-glitch, counter-reset, counter-jump, unknown-device, wrong-clock.");
+        skipped = meter.CreateCounter<long>("data_analysis_skipped_records_total", null,
+            "Records from which a transform selected nothing, and OCPP messages that no view needs, by topic declaration. They are not errors.");
         withoutValue = meter.CreateCounter<long>("data_analysis_empty_records_total", null,
             "Tombstones (records without a value) that were ignored because their key identifies no station, by topic.");
         deadLetters = meter.CreateCounter<long>("data_analysis_dead_letters_total", null,
@@ -188,6 +192,8 @@ internal sealed class NodeMetrics : IDisposable
     public void LateItems(string topic, int count) => lateItems.Add(count, Topic(topic));
 
     public void RecordWarning(string topic, string reason, int count) => noticed.Add(count, Topic(topic), new("reason", reason));
+
+    public void RecordSkipped(string topic) => skipped.Add(1, Topic(topic));
 
     public void RecordWithoutValue(string topic) => withoutValue.Add(1, Topic(topic));
 

@@ -54,12 +54,13 @@ public sealed class PipelineRun
     public IReadOnlyList<JsonElement> UploadsOf(string module) => [.. uploads.Where(upload => upload.Module == module).Select(upload => upload.Value)];
 
     internal static PipelineRun Run(
-        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null)
+        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null,
+        long extraMs = 0)
     {
         var run = new PipelineRun();
         using var effects = new StringWriter();
         TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run.calls)), file, records,
-            effects, topic: topic, settleMs: SettleMs);
+            effects, topic: topic, settleMs: SettleMs + extraMs);
         foreach (var line in effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(line => line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)))
         {

@@ -1,8 +1,10 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Records.Ocpp;
 using Analytics.Actors.Core.Records.Timestamps;
 
 namespace Analytics.Actors.Node.Tracing;
@@ -12,10 +14,16 @@ namespace Analytics.Actors.Node.Tracing;
 /// exactly one topic of the pipeline fits. The timestamp is the record's event time if its topic declares one, so the same input always has the same
 /// meaning.
 /// </summary>
-internal static class RecordDefaults
+internal static partial class RecordDefaults
 {
     // 2025-11-04 11:00 in China, as the test kit for Python has it.
     private const long StartMs = 1_762_225_200_000;
+
+    // 2001-01-01. A charger whose clock was reset reports an earlier time.
+    private const long PlausibleFromMs = 978_307_200_000;
+
+    private static readonly string[] OcppFields =
+        ["connectorId", "connectorStatus", "errorCode", "evseId", "idTag", "meterStart", "meterStop", "meterValue", "sampledValue", "transactionInfo"];
 
     /// <exception cref="TraceInputException">The topic of a value is ambiguous.</exception>
     public static IReadOnlyList<RecordedLine> Apply(PipelineConfiguration pipeline, string file, IReadOnlyList<RecordedLine> lines)
@@ -25,8 +33,8 @@ internal static class RecordDefaults
             $"{file}:{topicless[0].Line}: the record has no topic, and the topic cannot be inferred from the pipeline. Pass --topic TOPIC. "
                 + RecordedLines.Form);
         Dictionary<TopicPartition, long> next = [];
-        var split = new SplitRecord();
-        var lastMs = StartMs;
+        var (split, derived) = (new SplitRecord(), new SourceItems(pipeline));
+        long? lastMs = null;
         List<RecordedLine> whole = new(lines.Count);
         foreach (var line in lines)
         {
@@ -36,10 +44,10 @@ internal static class RecordDefaults
                 continue;
             }
 
-            var place = new TopicPartition(line.Topic ?? topic!, line.Partition ?? 0);
+            var place = new TopicPartition(KafkaTopicOf(line), line.Partition ?? 0);
             var offset = line.Offset ?? next.GetValueOrDefault(place);
             next[place] = offset + 1;
-            var timeMs = line.TimestampMs is { } given ? RecordTimestamp.Read(given) : OwnTime(pipeline, place.Topic, line.Value, split) ?? lastMs;
+            var timeMs = line.TimestampMs is { } given ? RecordTimestamp.Read(given) : DefaultTime(line, place.Topic);
             if (timeMs != RecordTimestamp.None) lastMs = timeMs;
             whole.Add(line with
             {
@@ -48,23 +56,52 @@ internal static class RecordDefaults
         }
 
         return whole;
+
+        // A line may name a declaration instead of its source.
+        string KafkaTopicOf(RecordedLine line) => pipeline.Topics.GetValueOrDefault(line.Topic ?? topic!)?.SourceName ?? line.Topic ?? topic!;
+
+        long? TimeOf(RecordedLine line) => line.IsRecord ? line.TimestampMs ?? OwnTime(pipeline, KafkaTopicOf(line), line, split, derived) : null;
+
+        long DefaultTime(RecordedLine line, string name)
+        {
+            if (!pipeline.Sources.ContainsKey(name) && pipeline.FindKafkaTopic(name) is not { Grid.IsSampled: true }) return TimeOf(line) ?? lastMs ?? StartMs;
+            // Raw telemetry arrives late and out of order, which must not set the clock back. Leading lines without a time, such as lookup entries,
+            // get the first time of the input.
+            var ownMs = TimeOf(line) is >= PlausibleFromMs and var plausible ? plausible : (long?)null;
+            return lastMs is { } last ? Math.Max(last, ownMs ?? last) : ownMs ?? lines.Select(TimeOf).FirstOrDefault(ms => ms >= PlausibleFromMs) ?? StartMs;
+        }
     }
 
-    // The newest of a record's own times.
-    private static long? OwnTime(PipelineConfiguration pipeline, string name, byte[]? value, SplitRecord split)
+    // Returns the newest event time in a record.
+    private static long? OwnTime(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
     {
-        if (value is null || !pipeline.Topics.TryGetValue(name, out var topic) || topic.TimeField is not { } member) return null;
-        RecordSplitter.Split(topic, value, split);
-        var locator = new FieldLocator([member]);
+        if (line.Value is null) return null;
+        if (pipeline.Sources.ContainsKey(name))
+            return derived.Of(name, line).Max(item => item.Reader.OcppViews.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
+        if (pipeline.FindKafkaTopic(name) is not { TimeField: not null } topic) return null;
+        RecordSplitter.Split(topic, line.Value, split);
         long? newestMs = null;
         foreach (var item in split.Items)
-        {
-            if (locator.First(item.Span) is { IsPresent: true } found
-                && EventTime.TryRead(found.Of(item.Span), topic.TimeZone ?? pipeline.TimeZone, out var timeMs))
-                newestMs = Math.Max(newestMs ?? timeMs, timeMs);
-        }
-
+            if (ItemTime(pipeline, topic, item) is { } timeMs) newestMs = Math.Max(newestMs ?? timeMs, timeMs);
         return newestMs;
+    }
+
+    // An amount for a time span is known only at the end of the span.
+    private static long? ItemTime(PipelineConfiguration pipeline, TopicConfiguration topic, ReadOnlyMemory<byte> item)
+    {
+        var ends = topic.Grid is { IsSampled: true } grid ? grid.KeyedSeries.Concat(grid.RowSeries).Select(series => series.Sampling?.Until) : [];
+        return item.IsEmpty ? null : ends.Append(topic.TimeField).OfType<string>().Max(path =>
+            new FieldLocator([path]).First(item.Span) is { IsPresent: true } found
+            && EventTime.TryRead(found.Of(item.Span), topic.TimeZone ?? pipeline.TimeZone, out var timeMs) ? timeMs : (long?)null);
+    }
+
+    private static long? FrameTime(ReadOnlyMemory<byte> frame)
+    {
+        var reader = new OcppReader();
+        if (reader.Read(frame.Span) is not null) return null;
+        var message = reader.Message;
+        return message.Readings.Select(reading => (long?)reading.TimeMs).Concat(message.Events.Select(change => change.TimeMs))
+            .Append(message.TimeMs).Append(message.CurrentTimeMs).Max();
     }
 
     /// <summary>
@@ -73,14 +110,24 @@ internal static class RecordDefaults
     /// </summary>
     public static string? InferTopic(PipelineConfiguration pipeline, IEnumerable<RecordedLine> lines)
     {
-        var topics = pipeline.Topics.Values.Where(topic => topic.OutputOf is null).ToList();
+        var topics = pipeline.KafkaTopics.Where(topic => topic.OutputOf is null).ToList();
         if (topics.Count == 1) return topics[0].Name;
         HashSet<string> members = new(StringComparer.Ordinal);
         foreach (var line in lines) Collect(line.Value, members);
-        var fitting = topics.Select(topic => (topic.Name, Own: Declared(topic).Where(members.Contains).ToHashSet(StringComparer.Ordinal)))
+        var fitting = topics.Select(topic => (topic.Name, Own: Declared(pipeline, topic).Where(members.Contains).ToHashSet(StringComparer.Ordinal)))
             .OrderByDescending(topic => topic.Own.Count).ToList();
         return fitting is [{ Own.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Own.IsProperSubsetOf(first.Own)) ? first.Name : null;
     }
+
+    private static IEnumerable<string> Declared(PipelineConfiguration pipeline, TopicConfiguration topic) =>
+        !pipeline.Sources.TryGetValue(topic.Name, out var source) ? Declared(topic) : source.Readers.SelectMany(reader =>
+            (reader.OcppViews.Count > 0 ? OcppFields : []).Concat(
+                reader.Transform is { } text ? InputNames().Matches(text).Select(match => match.Value)
+                : reader.IsDeviceWindow ? reader.StationPaths : Declared(reader)));
+
+    // The names in a JMESPath expression, except for the document's own fields and the keys of the objects that the expression builds.
+    [GeneratedRegex(@"\b(?!(?<!\.)(?:value|key|headers|timestamp)\b)[A-Za-z_]\w*\b(?!\s*[:(])")]
+    private static partial Regex InputNames();
 
     private static IEnumerable<string> Declared(TopicConfiguration topic)
     {

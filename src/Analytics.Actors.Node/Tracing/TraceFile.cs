@@ -91,7 +91,8 @@ internal static class TraceFile
         else
         {
             runner.Record(new TopicPartition(line.Topic!, line.Partition!.Value), line.Offset!.Value, line.TimestampMs!.Value,
-                line.Value is null ? default(ReadOnlyMemory<byte>?) : line.Value, line.Origin, line.Key is null ? default(ReadOnlyMemory<byte>?) : line.Key);
+                line.Value is null ? default(ReadOnlyMemory<byte>?) : line.Value, line.Origin, line.Key is null ? default(ReadOnlyMemory<byte>?) : line.Key,
+                line.Headers);
         }
     }
 

@@ -9,6 +9,7 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Tracing;
@@ -33,6 +34,10 @@ internal sealed class TraceRunner
     private readonly Dictionary<(string Module, string Station), Queue<ModuleCall>> waiting = [];
     private readonly Dictionary<string, string> firstSpellings = new(StringComparer.OrdinalIgnoreCase);
     private readonly Queue<Action> work = new();
+    private readonly SourceItems derived;
+
+    // The derived items of the record that is being processed, by station or device.
+    private ILookup<string, SourceItem>? currentItems;
 
     /// <param name="answeredByHand">Modules whose calls wait for answers among the records.</param>
     /// <param name="write">Takes one effect as the members of its JSON object: texts, numbers, and JSON as bytes.</param>
@@ -44,6 +49,7 @@ internal sealed class TraceRunner
         this.modules = modules;
         this.answeredByHand = answeredByHand;
         this.write = write;
+        derived = new SourceItems(pipeline);
         NowMs = startMs;
         settings = new ShardSettings { Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true }.WithoutStore();
         // Nothing is stored, which takes no time: every change is committed at once, so that effects appear with their cause.
@@ -59,9 +65,13 @@ internal sealed class TraceRunner
     /// <summary>A record of a source topic.</summary>
     /// <param name="value">Null: the record has none.</param>
     public void Record(
-        TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null, ReadOnlyMemory<byte>? key = null)
+        TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null, ReadOnlyMemory<byte>? key = null,
+        IReadOnlyList<RecordHeader>? headers = null)
     {
-        Route(partition, offset, timestampMs, value, origin, key);
+        var record = new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null);
+        if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true }) record = record with { Headers = RecordHeader.AsText(headers ?? []) };
+        currentItems = derived.Of(record).ToLookup(item => item.Id, StringComparer.Ordinal);
+        Route(record);
         Drain();
     }
 
@@ -89,8 +99,9 @@ internal sealed class TraceRunner
         NowMs = Math.Max(NowMs, untilMs);
     }
 
-    private void Route(TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin, ReadOnlyMemory<byte>? key = null)
+    private void Route(LogRecord record)
     {
+        var (partition, offset) = (record.Partition, record.Offset);
         if (!sources.TryGetValue(partition, out var opening))
         {
             sources.Add(partition, opening = new SourceOpening(partition, 0, offset, offset, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)]))
@@ -105,8 +116,7 @@ internal sealed class TraceRunner
         if (offset < next) return;
         nextOffsets[partition] = offset + 1;
         List<RoutedRun> runs = [];
-        reader.Read(opening, next, [new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null)],
-            offset + 1, offset + 1, runs);
+        reader.Read(opening, next, [record], offset + 1, offset + 1, runs);
         work.Enqueue(() => Handle(new RunArrived(runs.Single(), FetchStream.Front)));
     }
 
@@ -153,7 +163,7 @@ internal sealed class TraceRunner
         if (pipeline.SourceTopics.Any(topic => topic.Name == entry.Destination.Topic))
         {
             var origin = Header.OriginOf(entry);
-            work.Enqueue(() => Route(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, origin));
+            work.Enqueue(() => Route(new LogRecord(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: origin)));
         }
     }
 
@@ -196,7 +206,7 @@ internal sealed class TraceRunner
         switch (happened)
         {
             case EventApplied applied:
-                Print(applied.IsRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", applied.Source.Topic));
+                foreach (var (topic, isRemoval) in TargetsOf(applied)) Print(isRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", topic));
                 break;
             case OutputStored kept:
                 Print("applied", ("station", kept.Station), ("topic", kept.Topic));
@@ -235,6 +245,12 @@ internal sealed class TraceRunner
                 break;
         }
     }
+
+    // The event names only the Kafka topic. That name remains for lookup entries and OCPP frames, which go to a device and not to one declaration.
+    private IEnumerable<(string Topic, bool IsRemoval)> TargetsOf(EventApplied applied) =>
+        (pipeline.Sources.ContainsKey(applied.Source.Topic) ? currentItems?[applied.Station] ?? [] : [])
+        .Select(item => (item.Reader.IsDeviceWindow ? applied.Source.Topic : item.Reader.Name, item.Json.IsEmpty)).Distinct()
+        .DefaultIfEmpty((applied.Source.Topic, applied.IsRemoval));
 
     private void Print(string what, params (string Name, object Value)[] members) => write([("event", what), .. members]);
 }

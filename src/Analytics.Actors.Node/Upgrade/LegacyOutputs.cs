@@ -25,7 +25,7 @@ internal sealed class LegacyOutputs(ShardSettings settings, IReadOnlyList<Legacy
 
     /// <summary>The topics that it read, and whose results stay in their stations by now.</summary>
     public static IReadOnlyList<TopicConfiguration> TopicsOf(PipelineConfiguration pipeline) =>
-        [.. AsLegacy(pipeline).SourceTopics.Where(topic => pipeline.IsLocalOutput(topic.Name))];
+        [.. AsLegacy(pipeline).SourceTopics.Where(topic => topic.OutputOf is not null && pipeline.IsLocalOutput(topic.Name))];
 
     /// <summary>Routes a record by the earlier release's rules to the shards that have not read it.</summary>
     /// <param name="places">The position of each shard.</param>

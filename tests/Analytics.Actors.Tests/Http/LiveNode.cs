@@ -113,8 +113,8 @@ internal sealed class LiveNode : IAsyncDisposable
 
     public static EmbeddedBroker StartBroker(PipelineConfiguration pipeline)
     {
-        var topics = pipeline.Topics.Keys.Concat(pipeline.Modules.Values.Select(module => module.OutputTopic)).Distinct()
-            .ToDictionary(topic => topic, topic => pipeline.Topics.TryGetValue(topic, out var declared) && declared.Keyed ? Shards : Partitions);
+        var topics = pipeline.KafkaTopics.Select(topic => topic.Name).Concat(pipeline.Modules.Values.Select(module => module.OutputTopic)).Distinct()
+            .ToDictionary(topic => topic, topic => pipeline.FindKafkaTopic(topic) is { Keyed: true } ? Shards : Partitions);
         topics[$"{Group}.dead-letters"] = topics[$"{Group}.replays"] = Partitions;
         return EmbeddedBroker.Start(topics: topics);
     }
@@ -213,10 +213,10 @@ internal sealed class Platform : IAsyncDisposable
         }
     }
 
-    public async Task<long> SendAsync(string topic, string value, int partition = 0, string? key = null)
+    public async Task<long> SendAsync(string topic, string value, int partition = 0, string? key = null, params RecordHeader[] headers)
     {
         var outcome = await producer.SendAsync(new TopicPartition(topic, partition), Encoding.UTF8.GetBytes(value),
-            key is null ? null : Encoding.UTF8.GetBytes(key), timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            key is null ? null : Encoding.UTF8.GetBytes(key), timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), headers: headers);
         outcome.Result.ShouldBe(SendResult.Sent);
         return outcome.Offset;
     }

@@ -22,11 +22,15 @@ internal sealed class PartitionFeed(
 {
     private readonly List<RoutedRun> runs = [];
     private long next = from;
+    private bool? wantsHeaders;
 
     // While a schema lookup is pending, incoming records are dropped. They are fetched again afterwards.
     private bool isWaiting;
 
     public bool WantsTraces => Traces.IsEnabled;
+
+    /// <summary>True if a transform reads headers in any configuration version that applies from the first offset on.</summary>
+    public bool WantsHeaders => wantsHeaders ??= opening.Rules.Rules.Any(rules => NeedsHeadersAt(Math.Max(rules.FromOffset, next)));
 
     public void OnRecords(RecordRun run)
     {
@@ -35,6 +39,9 @@ internal sealed class PartitionFeed(
             run.Release();
             return;
         }
+
+        for (var index = 0; index < run.Headers?.Count; index++)
+            if (NeedsHeadersAt(run.Records[index].Offset)) run.AttachHeaders(index);
 
         SchemaRequest? missing = null;
         var records = schemas?.Decode(run.Records, opening.Incarnation, offset => reader.SettingsAt(opening, offset), out missing) ?? run.Records;
@@ -58,6 +65,11 @@ internal sealed class PartitionFeed(
     }
 
     public void OnOutOfRange(TopicPartition partition, long position) => lost(partition);
+
+    // The only reader of a keyed partition splits every record with the newest rules.
+    private bool NeedsHeadersAt(long offset) =>
+        reader.SettingsAt(opening, opening.Reader is null ? offset : long.MaxValue).Pipeline.Sources.GetValueOrDefault(opening.Partition.Topic)
+            is { NeedsHeaders: true };
 
     private void Read(IReadOnlyList<LogRecord> records, long to, long end)
     {

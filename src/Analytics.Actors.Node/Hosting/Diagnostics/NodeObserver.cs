@@ -182,6 +182,9 @@ internal sealed class NodeObserver : IDisposable
                 case TombstoneIgnored empty:
                     Metrics.RecordWithoutValue(empty.Source.Topic);
                     break;
+                case RecordFiltered skipped:
+                    Metrics.RecordSkipped(skipped.Topic);
+                    break;
                 case OrderLate late:
                     Metrics.LateItems(late.Topic, late.Count);
                     break;

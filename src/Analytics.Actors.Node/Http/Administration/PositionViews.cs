@@ -71,7 +71,7 @@ internal static class PositionViews
     {
         var told = ClusterMerge.List(picture);
         var known = told.Select(line => (line!["topic"]?.ToString(), (int)ClusterMerge.Number(line["partition"]))).ToHashSet();
-        var stored = rows.Values.Where(row => row.Next >= 0 && node.Pipeline.Topics.ContainsKey(row.Partition.Topic)
+        var stored = rows.Values.Where(row => row.Next >= 0 && node.Pipeline.FindKafkaTopic(row.Partition.Topic) is not null
             && !known.Contains((row.Partition.Topic, row.Partition.Partition)));
         var lines = told.Select(line => line!.AsObject()).Concat(stored.Select(row => ClusterMerge.Stale(
             new JsonObject
@@ -119,7 +119,7 @@ internal static class PositionViews
         var known = read.Select(position => position.Partition).ToHashSet();
         bool IsToldHere(TopicPartition partition) => node.ShardSettings is { } settings && node.Shards!.Runs(settings.ReporterOf(partition));
         return read.Concat(node.Observer.Metrics.StoppedPartitions.Keys
-            .Where(partition => !known.Contains(partition) && node.Pipeline.Topics.ContainsKey(partition.Topic) && IsToldHere(partition))
+            .Where(partition => !known.Contains(partition) && node.Pipeline.FindKafkaTopic(partition.Topic) is not null && IsToldHere(partition))
             .Select(partition => (partition, Math.Max(0, rows.GetValueOrDefault(partition)?.GapFrom ?? 0), (long?)null)));
     }
 

@@ -35,7 +35,7 @@ export async function station([id]) {
       dead(letters),
       card("Windows", `the current module input, in the station's local time (now ${shown.local_time})`, Object.entries(shown.windows).filter(([topic]) => !isOutput(shown, topic)).map(([topic, window]) =>
         h("details", { "data-key": topic }, h("summary", null, topic, " ", h("small", null, window.failed ? h("span", { class: "bad" }, window.failed)
-          : window.empty ? "empty" : `${span(window.age_seconds)} old, ${count(window.bytes)} bytes`)), members(window.input)))),
+          : window.empty ? "empty" : `${span(window.age_seconds)} old, ${count(window.bytes)} bytes${window.first_period_end ? `; no input until the first period ends at ${moment(window.first_period_end)}` : ""}`)), members(window.input)))),
     ],
   };
 }

@@ -71,12 +71,16 @@ internal sealed class StationDiagnosis
     private readonly Dictionary<string, CapturedWindow> windows;
     private readonly Dictionary<string, TopicStatus> statuses;
     private readonly List<ModuleState> modules;
+    private readonly List<DeviceEntry> entries;
 
     private StationDiagnosis(PipelineConfiguration pipeline, StationFacts facts, DateTimeOffset now)
     {
         (this.pipeline, this.facts, this.now, station, id) = (pipeline, facts, now, facts.Captured, CommandText.Quote(facts.Captured.Id));
         windows = station.Windows.Concat(station.Globals).ToDictionary(window => window.Topic, StringComparer.Ordinal);
-        statuses = pipeline.SourceTopics.Select(StatusOf).ToDictionary(fate => fate.Topic, StringComparer.Ordinal);
+        entries = DeviceViews.EntriesOf(pipeline, station);
+        var consumed = pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
+        statuses = pipeline.Topics.Values.Where(topic => consumed.Contains(topic.SourceName)).Select(StatusOf)
+            .ToDictionary(fate => fate.Topic, StringComparer.Ordinal);
         modules = [.. pipeline.Modules.Values.Where(module => module.Enabled).Select(StateOf)];
     }
 
@@ -96,7 +100,12 @@ internal sealed class StationDiagnosis
     private bool Exists => station.Windows.Any(window => !window.IsEmpty) || station.IsPaused || station.Calls.Count > 0;
 
     /// <summary>Returns whether a diagnosis says only that the station is unknown.</summary>
-    public static bool IsUnknownStation(JsonObject told) => told["topics"] is JsonArray { Count: 0 };
+    public static bool IsUnknownStation(JsonObject told) => told["topics"] is JsonArray { Count: 0 } && !IsDevice(told);
+
+    /// <summary>Returns whether a diagnosis describes a device instead of a station.</summary>
+    public static bool IsDevice(JsonObject diagnosis) => diagnosis["device"] is not null;
+
+    private bool IsDeviceOnly => !Exists && (station.IsDeviceOnly || entries.Count > 0);
 
     /// <summary>True if the shard's owner responded and has no trace of the station.</summary>
     private bool IsUnknown => !Exists && facts.DeadLetters.Count == 0 && facts.Issues.Count == 0 && facts.Silent.Length == 0;
@@ -119,18 +128,20 @@ internal sealed class StationDiagnosis
 
     private JsonObject Diagnose(string node)
     {
-        List<Finding> found = IsUnknown ? [OfUnknown()] :
+        List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfStation(), .. OfLag()] : IsUnknown ? [OfUnknown()] :
         [
-            .. OfStation(), .. OfNew(), .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false),
+            .. OfStation(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
+            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false),
             .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false),
         ];
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
         var isOk = !findings.Exists(finding => finding.IsProblem);
-        return new JsonObject
+        var isStation = !IsUnknown && !IsDeviceOnly;
+        var diagnosis = new JsonObject
         {
             ["station"] = station.Id,
             ["known"] = Exists,
-            ["near"] = facts.Near,
+            ["near"] = IsDeviceOnly ? null : facts.Near,
             ["node"] = node,
             ["shard"] = station.Shard.Value,
             ["ok"] = isOk,
@@ -142,7 +153,7 @@ internal sealed class StationDiagnosis
                 ["next"] = finding.Next,
                 ["severity"] = finding.IsProblem ? "problem" : "info",
             })]),
-            ["topics"] = new JsonArray([.. statuses.Values.Where(_ => !IsUnknown).Select(fate => (JsonNode)new JsonObject
+            ["topics"] = new JsonArray([.. statuses.Values.Where(_ => isStation).Select(fate => (JsonNode)new JsonObject
             {
                 ["topic"] = fate.Topic,
                 ["state"] = fate.State,
@@ -150,7 +161,7 @@ internal sealed class StationDiagnosis
                 ["newest"] = fate.NewestMs,
                 ["why"] = fate.Why,
             })]),
-            ["modules"] = new JsonArray([.. modules.Where(_ => !IsUnknown).Select(module => (JsonNode)new JsonObject
+            ["modules"] = new JsonArray([.. modules.Where(_ => isStation).Select(module => (JsonNode)new JsonObject
             {
                 ["module"] = module.Module,
                 ["state"] = module.State,
@@ -161,10 +172,13 @@ internal sealed class StationDiagnosis
             ["dead_letters"] = facts.DeadLetters.Count,
             ["lag"] = facts.Lag,
         };
+        if (IsDeviceOnly) diagnosis["device"] = DeviceViews.ToJson(entries);
+        return diagnosis;
     }
 
     private string Summary(List<Finding> findings, bool isOk)
     {
+        if (IsDeviceOnly) return entries.Count > 0 ? string.Join(' ', entries.Select(entry => DeviceViews.Describe(station.Id, entry))) : findings[0].What;
         if (IsUnknown) return NotFound(station.Id) + SimilarHint(facts.Near);
         var bad = statuses.Values.Where(fate => fate.State is Dead or Skipped).OrderByDescending(fate => fate.CameMs).ToList();
         if (bad.Count > 0 && !station.Windows.Any(window => !window.IsEmpty))
@@ -179,6 +193,7 @@ internal sealed class StationDiagnosis
             : answering == modules.Count ? "All modules have results."
             : answering > 0 ? $"{answering} of {modules.Count} modules {(answering == 1 ? "has" : "have")} results."
             : isOk && modules.Exists(module => module.State == Pending) ? "Module calls are in progress."
+            : isOk && station.Windows.Any(window => window.FirstPeriod is not null) ? "The station's first period has not closed yet."
             : modules.TrueForAll(module => module.State == NotCalled) ? "No module was called recently."
             : "No module has a result.";
         return isOk ? $"OK. {results}" : $"{results} {findings[0].What}";
@@ -196,6 +211,36 @@ internal sealed class StationDiagnosis
         if (station.IsPaused)
             yield return new Finding("The station is paused.", "Its windows are updated, but module calls are skipped.", $"analytics station {id} resume");
     }
+
+    private IEnumerable<Finding> OfEntries()
+    {
+        foreach (var entry in entries.Where(entry => IsDeviceOnly || (entry.Station != station.Id && (entry.Station is not null || entry.HeldItems > 0))))
+        {
+            var (detail, next) = entry.Station is { } target ? ("", $"analytics station {CommandText.Quote(target)} why") : DeviceViews.Advice(pipeline, entry);
+            yield return new Finding(DeviceViews.Describe(station.Id, entry), detail, next, IsProblem: entry.Station is null);
+        }
+    }
+
+    private IEnumerable<Finding> OfDevice()
+    {
+        if (entries.Count == 0)
+            yield return new Finding(
+                $"Charger \"{station.Id}\" has sent OCPP messages, but they have not produced an item for any view yet.", "", "analytics stations", IsProblem: false);
+        if (facts.DeadLetters is [var latest, ..])
+            yield return new Finding(
+                $"The device has open dead letters. The latest is {latest.Id}, from topic {latest.Letter.Source.Topic}: {latest.Letter.Reason}", "",
+                $"analytics dead-letters show {latest.Id}");
+    }
+
+    private IEnumerable<Finding> OfOpenPeriods() =>
+        from window in station.Windows
+        where window.FirstPeriod is not null
+        let idle = window.FirstPeriod!.DueMs is { } dueMs ? $", or at about {RecordTimestamp.Format(dueMs)} if no sample arrives" : ""
+        select new Finding(
+            $"The first period of {window.Topic} has not closed yet, and modules receive only closed periods.",
+            $"The period closes with the first sample at or after {RecordTimestamp.Format(window.FirstPeriod!.EndMs)}{idle}. "
+                + "Set \"openPeriod\": true to include the running period.",
+            $"analytics station {id} --watch", IsProblem: false);
 
     // A new id may be a misspelling of a known one.
     private IEnumerable<Finding> OfNew()
@@ -288,7 +333,8 @@ internal sealed class StationDiagnosis
     private TopicStatus StatusOf(TopicConfiguration topic)
     {
         var (name, window) = (topic.Name, windows.GetValueOrDefault(topic.Name));
-        var only = topic.Scope == TopicScope.Global ? "" : $" --station {id}";
+        // The command "records" cannot resolve the devices of a lookup that comes from a topic.
+        var only = topic.Scope == TopicScope.Global || topic.Lookup is { Entries: null } ? "" : $" --station {id}";
         var noted = facts.Issues.Where(note => note.Origin == name && note.Kind is not (StationIssue.DeadLetter or StationIssue.Call)).ToList();
         var letter = facts.DeadLetters.FirstOrDefault(stored => stored.Letter.Source.Topic == name && stored.Letter.Form != RejectedForm.Internal);
         if (letter is not null && letter.Letter.TimeMs >= (window?.ArrivedMs ?? window?.NewestMs ?? 0))
@@ -315,14 +361,14 @@ internal sealed class StationDiagnosis
         return Of(Held, window.ArrivedMs, remark);
 
         TopicStatus Of(string state, long? cameMs, string why, string? next = null) =>
-            new(name, state, cameMs, window?.NewestMs, why, next ?? $"analytics records {name}{only}");
+            new(name, state, cameMs, window?.NewestMs, why, next ?? $"analytics records {topic.SourceName}{only}");
     }
 
     private ModuleState StateOf(ModuleConfiguration module)
     {
         var name = module.Name;
         var last = station.Recent.Where(answer => answer.Module == name).Select(answer => (RecentOutcome?)answer).FirstOrDefault();
-        var missing = StationViews.Missing(module, topic => windows.GetValueOrDefault(topic) is { IsEmpty: false });
+        var missing = StationViews.Missing(module, topic => windows.GetValueOrDefault(topic) is { HasInput: true });
         var tryIt = $"analytics modules try {name} --station {id}";
         if (facts.Idle.TryGetValue(name, out var idle)) return Is(NoCode, idle, "analytics modules list");
         if (station.IsPaused) return Is(Paused, "the station is paused", $"analytics station {id} resume");
@@ -331,6 +377,8 @@ internal sealed class StationDiagnosis
         if (last is not { Outcome: Outcome.Result } && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } owed)
             return Is(Pending, $"{owed.State}, attempt {Math.Max(1, owed.Attempts)}", $"analytics station {id} --watch", owed.CapturedMs);
         if (last is { Outcome: Outcome.Result }) return Is(Answers, "", $"analytics results {name} --station {id}");
+        if (missing.Count > 0 && missing.TrueForAll(topic => windows.GetValueOrDefault(topic)?.FirstPeriod is not null))
+            return Is(NotCalled, $"it waits for the first period of {string.Join(", ", missing)} to close", $"analytics station {id} --watch");
         if (missing.Exists(topic => pipeline.Topics[topic].OutputOf is null))
             return Is(Misses, string.Join(", ", missing), statuses.GetValueOrDefault(missing[0])?.Next ?? $"analytics station {id}");
         if (missing.Count > 0)

@@ -32,7 +32,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         var (owner, answer, silent) = await AskOwnerAsync(shard, $"{Path}?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(module)}", cancellation)
             .ConfigureAwait(false);
         if (answer is not null) return (answer, "");
-        if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { } stored) return (null, silent);
+        if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { IsDeviceOnly: false } stored) return (null, silent);
         // While its owner lives, the store is a checkpoint's interval behind it.
         var age = peers.Rows.FirstOrDefault(row => row.Entry.Node == owner.Name)?.AgeMs / 1000.0;
         return (ClusterMerge.Stale(StationViews.Station(node, stored, null, module), owner.Name.Length == 0 ? null : owner.Name, age), silent);
@@ -54,19 +54,22 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     }
 
     /// <summary>Returns the sentences that follow "not found" for an unknown station id, with what is known about that id.</summary>
-    public async Task<string> HintAsync(string id, CancellationToken cancellation) =>
-        await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation)).ConfigureAwait(false) is { Count: > 0 } letters
+    public async Task<string> HintAsync(string id, CancellationToken cancellation)
+    {
+        var diagnosis = (await ExplainAsync(id, isForNode: false, cancellation).ConfigureAwait(false)).Shown;
+        if (StationDiagnosis.IsDevice(diagnosis)) return $" {diagnosis["summary"]}";
+        return await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation)).ConfigureAwait(false) is { Count: > 0 } letters
             ? $" {StationDiagnosis.DescribeRejected(letters)}"
-            : (string?)(await ExplainAsync(id, isForNode: false, cancellation).ConfigureAwait(false)).Shown["near"] is { } near
-                ? StationDiagnosis.SimilarHint(near)
-                : " Check the id with \"analytics stations\".";
+            : (string?)diagnosis["near"] is { } near ? StationDiagnosis.SimilarHint(near) : " Check the id with \"analytics stations\".";
+    }
 
     /// <summary>What a call of the module would get now.</summary>
     /// <exception cref="RequestRefusedException">There is no such station.</exception>
     public async Task<ModuleInput> InputAsync(string id, ModuleConfiguration module, CancellationToken cancellation)
     {
         id = node.StationIdOf(id);
-        if (await StationApi.CaptureAsync(node, id).ConfigureAwait(false) is { } here) return StationViews.Input(module, here);
+        if (await StationApi.CaptureAsync(node, id).ConfigureAwait(false) is { IsDeviceOnly: false } here)
+            return StationViews.Input(module, here);
         var (shown, _) = await FindAsync(id, module.Name, isForNode: false, cancellation).ConfigureAwait(false);
         return shown?["input"] is JsonObject members
             ? ReceivedInput.Of(members)

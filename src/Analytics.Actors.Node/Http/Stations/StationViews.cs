@@ -11,7 +11,9 @@ using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Node.Hosting;
 
 namespace Analytics.Actors.Node.Http.Stations;
@@ -34,7 +36,18 @@ internal sealed record CapturedWindow(string Topic, bool IsEmpty, long Bytes, lo
 
     /// <summary>See <see cref="GridWindow.MissingSeries"/>.</summary>
     public string? Lacking { get; init; }
+
+    /// <summary>For a grid of samples whose first period has not closed, that period. Null for all other windows.</summary>
+    public OpenPeriod? FirstPeriod { get; init; }
+
+    /// <summary>True if the window holds data that a module may receive.</summary>
+    public bool HasInput => !IsEmpty && FirstPeriod is null;
 }
+
+/// <summary>A period that has not closed yet.</summary>
+/// <param name="EndMs">The end of the period in event time.</param>
+/// <param name="DueMs">When the period closes if no further sample arrives. Null if only a sample can close it.</param>
+internal sealed record OpenPeriod(long EndMs, long? DueMs);
 
 /// <summary>A snapshot of a station.</summary>
 /// <param name="Globals">The global windows of the station's shard, which its modules also receive.</param>
@@ -50,6 +63,12 @@ internal sealed record CapturedStation(
 
     /// <summary>What it says of its own zone; null: the pipeline's counts.</summary>
     public LocalClock? Clock { get; init; }
+
+    /// <summary>True if the id belongs to a device and not to a station.</summary>
+    public bool IsDeviceOnly { get; init; }
+
+    /// <summary>The state of the id as a device, for each lookup in which it has a window.</summary>
+    public IReadOnlyList<DeviceEntry> DeviceEntries { get; init; } = [];
 }
 
 /// <summary>
@@ -76,10 +95,11 @@ internal static class StationViews
 
     /// <summary>So many of those in memory that are wanted, in order of their ids. There may be a hundred thousand, and records wait meanwhile.</summary>
     public static List<StationLine> Lines(NodeCore core, ShardId shard, Func<string, bool> isWanted, int most) => core.Find(shard) is { } found
-        ? found.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty).OrderBy(station => station.Id, StringComparer.Ordinal).Take(most)
+        ? found.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
+            .OrderBy(station => station.Id, StringComparer.Ordinal).Take(most)
             .Select(station => new StationLine(
-            station.Id, shard.Value, station.Windows.Count(window => !window.Value.IsEmpty), station.NewestTimeMs, station.TriggerCount, station.IsPaused,
-            true)).ToList()
+                station.Id, shard.Value, station.Windows.Count(window => window.Value is { IsEmpty: false } and not DeviceWindow), station.NewestTimeMs,
+                station.TriggerCount, station.IsPaused, true)).ToList()
         : [];
 
     /// <summary>Stations that are not in memory, from the rows of their windows.</summary>
@@ -115,8 +135,11 @@ internal static class StationViews
         var station = shard.Stations[id];
         return new CapturedStation(
             id, shard.Id, shard.Epoch, true, station.IsPaused, station.OpenCalls, shard.Outputs.Recent.Of(id, OutcomesShown),
-            station.Windows.Values.Select(Capture).ToList(), Globals(shard))
+            [.. station.Windows.Values.Where(window => window is not DeviceWindow).Select(window => Snapshot(window, station.Context.Progress.ReadableSinceMs))],
+            Globals(shard))
         {
+            IsDeviceOnly = station.IsDeviceOnly,
+            DeviceEntries = DeviceViews.Capture(id, station.Windows.Values),
             Clock = station.Clock,
             Results = [.. station.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
         };
@@ -135,10 +158,14 @@ internal static class StationViews
         var windows = StationRows.LoadWindows(rows, node.Pipeline).ToList();
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         foreach (var window in windows) window.Expire(nowMs);
+        var isPaused = rows.Any(row => row.Kind == EntityKind.Station && StationRows.IsPaused(row));
+        var areOfDevice = rows.Where(row => row.Kind == EntityKind.Window).Select(row => StationRows.IsDeviceRow(node.Pipeline, row));
         return surroundings with
         {
-            IsPaused = rows.Any(row => row.Kind == EntityKind.Station && StationRows.IsPaused(row)),
+            IsPaused = isPaused,
             Windows = windows.ConvertAll(Capture),
+            IsDeviceOnly = !isPaused && areOfDevice.Distinct().ToList() is [true],
+            DeviceEntries = DeviceViews.Load(node.Pipeline, surroundings.Id, rows),
         };
     }
 
@@ -156,7 +183,7 @@ internal static class StationViews
     public static ModuleInput Input(ModuleConfiguration module, CapturedStation station)
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var windows = station.Windows.Concat(station.Globals).Where(window => !window.IsEmpty).ToDictionary(window => window.Topic, StringComparer.Ordinal);
+        var windows = station.Windows.Concat(station.Globals).Where(window => window.HasInput).ToDictionary(window => window.Topic, StringComparer.Ordinal);
         var held = module.Topics.Where(windows.ContainsKey).Select(topic => windows[topic]).ToList();
         var fragments = held.Where(window => window.Fragment is not null).Select(window => new TopicFragment(window.Topic, window.Fragment)).ToList();
         return new ModuleInput(station.Id, now, fragments, new DataQuality
@@ -185,6 +212,7 @@ internal static class StationViews
                 ["age_seconds"] = Age(window.NewestMs, now),
             };
             if (window.Failure is not null) shown["failed"] = window.Failure;
+            if (window.FirstPeriod is { } open) shown["first_period_end"] = open.EndMs;
             if (window.Fragment is { } fragment) shown["input"] = Fields(fragment);
 
             windows[window.Topic] = shown;
@@ -243,7 +271,10 @@ internal static class StationViews
     // The modules whose outputs it has waited for: a batch is named after the record that began the wave.
     private static IEnumerable<string> Before(PipelineConfiguration pipeline, in RecentOutcome answer)
     {
-        var wave = pipeline.Plans.Of(answer.BatchId.Split(':')[0]);
+        var (topic, module) = (answer.BatchId.Split(':')[0], answer.Module);
+        // The batch of a derived declaration may be named after its source.
+        var declarations = pipeline.Topics.Values.Where(declared => declared.IsDerived && declared.SourceName == topic).Select(declared => declared.Name);
+        var wave = declarations.Select(name => pipeline.Plans.Of(name)).FirstOrDefault(plan => plan.Find(module) is not null) ?? pipeline.Plans.Of(topic);
         return wave.Find(answer.Module)?.WaitsFor.Select(place => wave.Steps[place].Module.Name) ?? [];
     }
 
@@ -251,7 +282,7 @@ internal static class StationViews
     private static JsonObject Module(PipelineConfiguration pipeline, ModuleConfiguration module, CapturedStation station, long nowMs)
     {
         var windows = station.Windows.Concat(station.Globals).ToDictionary(window => window.Topic, StringComparer.Ordinal);
-        bool Has(string topic) => windows.TryGetValue(topic, out var window) && window is { IsEmpty: false, Failure: null };
+        bool Has(string topic) => windows.TryGetValue(topic, out var window) && window is { HasInput: true, Failure: null };
         JsonArray Names(IEnumerable<string> topics) => new([.. topics.Select(topic => (JsonNode)topic)]);
         var available = module.Topics.Where(Has).ToList();
         return new JsonObject
@@ -261,7 +292,7 @@ internal static class StationViews
             ["ready"] = Missing(module, Has).Count == 0,
             ["availability_ratio"] = module.Topics.Count == 0 ? 0 : Math.Round((double)available.Count / module.Topics.Count, 3),
             ["available_topics"] = Names(available),
-            ["missing_topics"] = Names(module.Topics.Where(topic => !windows.TryGetValue(topic, out var window) || window.IsEmpty)),
+            ["missing_topics"] = Names(module.Topics.Where(topic => !windows.TryGetValue(topic, out var window) || !window.HasInput)),
             ["failed_topics"] = Names(module.Topics.Where(topic => windows.TryGetValue(topic, out var window) && window.Failure is not null)),
             ["depends_on"] = new JsonArray([.. module.DependsOn.Select(name =>
             {
@@ -283,18 +314,28 @@ internal static class StationViews
         return module.RequiresAny && missing.Count < module.RequiredTopics.Count ? [] : missing;
     }
 
+    private static OpenPeriod FirstPeriodOf(SampleWindow window, long idleSinceMs)
+    {
+        var (periods, dueMs) = (new Periods(window.Context.Axis), window.CloseDueMs(idleSinceMs));
+        return new OpenPeriod(periods.StartOf(periods.IndexOf(window.ClosedUntilMs) + 1), dueMs == DueTimes.Never ? null : dueMs);
+    }
+
     private static double? Age(long? thenMs, long nowMs) => thenMs is { } then ? Math.Max(0, nowMs - then) / 1000.0 : null;
 
     private static List<CapturedWindow> Globals(Shard shard) => shard.Globals.Values.Select(Capture).ToList();
 
     /// <summary>A window as it is; one that cannot be shaped says why.</summary>
-    public static CapturedWindow Capture(TopicWindow window)
+    public static CapturedWindow Capture(TopicWindow window) => Snapshot(window, 0);
+
+    /// <param name="idleSinceMs">The earliest time from which the station's inactivity counts.</param>
+    private static CapturedWindow Snapshot(TopicWindow window, long idleSinceMs)
     {
         var captured = new CapturedWindow(window.Topic.Name, window.IsEmpty, window.SizeBytes, window.NewestTimeMs, null, null)
         {
             ArrivedMs = window.LastRecordMs > 0 ? window.LastRecordMs : null,
             IsSkipped = window.WasLastSkipped,
             Lacking = (window as GridWindow)?.MissingSeries,
+            FirstPeriod = window is SampleWindow { IsEmpty: false, HasInput: false } sampled ? FirstPeriodOf(sampled, idleSinceMs) : null,
         };
         try
         {

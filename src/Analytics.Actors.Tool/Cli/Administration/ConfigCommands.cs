@@ -26,7 +26,7 @@ internal sealed class ConfigCommands(CliContext desk)
         var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
-            var text = InputFiles.Json(parse.GetValue(file)!);
+            var text = InputFiles.PipelineText(parse.GetValue(file)!);
             return look.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
                 ExitCodeOf);
         });
@@ -55,7 +55,8 @@ internal sealed class ConfigCommands(CliContext desk)
         var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
-            var body = new JsonObject { ["text"] = InputFiles.Json(parse.GetValue(file)!), ["by"] = parse.GetValue(by), ["comment"] = parse.GetValue(comment) };
+            var text = InputFiles.PipelineText(parse.GetValue(file)!);
+            var body = new JsonObject { ["text"] = text, ["by"] = parse.GetValue(by), ["comment"] = parse.GetValue(comment) };
             if (parse.GetValue(expect) is { } version) body["expected"] = version;
             var limit = TimeSpan.FromSeconds(parse.GetValue(wait));
             return look.ShowAsync(parse, async (node, stop) =>

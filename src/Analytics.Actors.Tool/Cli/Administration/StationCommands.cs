@@ -53,7 +53,7 @@ internal sealed class StationCommands(CliContext desk)
 
     public Command Station()
     {
-        var id = new Argument<string>("ID") { Description = "Station id." };
+        var id = new Argument<string>("ID") { Description = "Station id. The actions why and forget also accept the id of a device in a lookup." };
         var order = new Argument<string?>("ACTION")
         {
             Description = "One of why (diagnose the station), pause, resume or forget. Omit it to show the station.",
@@ -204,6 +204,7 @@ internal sealed class StationCommands(CliContext desk)
         {
             var age = window!["age_seconds"] is { } seconds ? $"{Span(Number(seconds))} old" : "-";
             text.Add($"  {topic}  {(IsTrue(window["empty"]) ? "empty" : $"{age}, {Bytes(window["bytes"])}")}"
+                + (window["first_period_end"] is { } end ? $"; no input until the first period ends at {Time(end)}" : "")
                 + (window["failed"] is { } failed ? $"  FAILED: {Visible(Text(failed))}" : ""));
             text.AddRange(FormatFields(window["input"] as JsonObject ?? []));
         }

@@ -3,7 +3,6 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Import;
@@ -84,7 +83,7 @@ internal static class ConfigImport
     private static void Write(
         string file, string nodeFile, string node, string pipelineFile, string pipeline, bool hasBrokers, IReadOnlyList<ImportRemark> remarks)
     {
-        var read = PipelineReader.Read(Encoding.UTF8.GetBytes(pipeline), pipelineFile);
+        var read = ConfigurationFile.ReadPipeline(pipeline, pipelineFile);
         List<ConfigurationProblem> problems = [.. read.Problems];
         var draft = nodeFile + ".new";
         try

@@ -45,13 +45,15 @@ internal static class ModuleScaffold
         if (pipeline.Modules.ContainsKey(name)) throw new BadArgumentsException($"Module \"{name}\" already exists in {pipelineFile}.");
         var topic = pipeline.Topics.ContainsKey(Topic)
             ? Topic
-            : pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
+            // The template reads the fields of the OCPP view "power".
+            : pipeline.Topics.Values.FirstOrDefault(declared => declared.Ocpp == OcppView.Power)?.Name
+            ?? pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
         var type = Template.TypeName(name);
         var folder = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", CodeOptions.DefaultFolder);
         var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder) : CSharp(type, name, folder);
         var text = AddEntry(InputFiles.Json(source), "modules", $$"""    "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}" }""",
             pipeline.Modules.Count > 0);
-        var wrong = PipelineReader.Read(Encoding.UTF8.GetBytes(text), pipelineFile).Problems;
+        var wrong = ConfigurationFile.ReadPipeline(text, pipelineFile).Problems;
         if (wrong.Count > 0)
             throw new BadArgumentsException(
                 $"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n\"{name}\": {{ \"topics\": [\"{topic}\"], "
@@ -66,7 +68,7 @@ internal static class ModuleScaffold
 
         File.WriteAllText(pipelineFile, text);
         return $"Created {string.Join(", ", files.Select(file => file.Path))}.\nAdded {name} to {pipelineFile}.\n"
-            + $"Next steps:\n{string.Join('\n', next.Concat(NextSteps(name, pipelineFile, topic)).Select(line => "  " + line))}";
+            + $"Next steps:\n{string.Join('\n', next.Concat(NextSteps(name, pipelineFile, pipeline.Topics[topic])).Select(line => "  " + line))}";
     }
 
     // Where there is no Python, nobody can tell.
@@ -132,12 +134,12 @@ internal static class ModuleScaffold
             ]);
     }
 
-    private static IEnumerable<string> NextSteps(string name, string pipeline, string topic) =>
+    private static IEnumerable<string> NextSteps(string name, string pipeline, TopicConfiguration topic) =>
     [
         $"analytics config apply {pipeline}     # deploy the module to a running cluster",
         $"analytics modules try {name} --station ID --watch     # call it on every save, with a station's live data",
-        // They send nothing else than their own topics.
-        .. topic == Topic ? ["analytics demo     # run it with simulated stations"] : Array.Empty<string>(),
+        // The simulated stations send only the default topics.
+        .. topic is { Name: Topic, IsDerived: false } ? ["analytics demo     # run it with simulated stations"] : Array.Empty<string>(),
     ];
 
     // An installed program is gone with its next version, and elsewhere on the next machine: its packages are not. One that was built or

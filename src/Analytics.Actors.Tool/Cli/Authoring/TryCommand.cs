@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -88,7 +89,9 @@ internal sealed class TryCommand
     private Task<int> WatchAsync(ParseResult parse, CancellationToken cancellation)
     {
         var options = Read(parse);
-        var saved = new FilePoller(options.Code.Folders, [options.Pipeline, parse.GetValue(config), parse.GetValue(records)]);
+        var text = ConfigurationFile.ReadJson(options.Pipeline, new ConfigurationProblems(options.Pipeline));
+        var lookupFiles = LookupFiles.PathsIn(text ?? "", options.Pipeline);
+        var saved = new FilePoller(options.Code.Folders, [options.Pipeline, parse.GetValue(config), parse.GetValue(records), .. lookupFiles]);
         var error = parse.InvocationConfiguration.Error;
         return ApiView.UntilStoppedAsync(async () =>
         {
@@ -148,8 +151,7 @@ internal sealed class TryCommand
                     var called = configured.Modules[wanted];
                     var source = (called.TriggerTopics ?? called.Topics).MinBy(read => configured.Topics[read].OutputOf is null ? 0 : 1);
                     throw new BadArgumentsException(
-                        $"{refused.Message}\nTo try the module before you deploy it, run: "
-                        + $"analytics records {source} --station {id} | analytics modules try {wanted} --records -");
+                        $"{refused.Message}\nTo try the module before you deploy it, run: {RecordsExample(configured, source, wanted, id)}");
                 }
             }).ConfigureAwait(false);
             if (shown != CommandRoot.Done) return shown;
@@ -157,6 +159,17 @@ internal sealed class TryCommand
 
         var limit = TimeSpan.FromMilliseconds(configured.Modules[wanted].CallTimeoutMs);
         return await CallAsync(module, given!, limit, look.AsJson(parse), parse.InvocationConfiguration.Output, error, cancellation).ConfigureAwait(false);
+    }
+
+    private static string RecordsExample(PipelineConfiguration pipeline, string? declaration, string module, string id)
+    {
+        var topic = declaration is null ? null : pipeline.Topics[declaration];
+        // A grid of samples needs more than the latest few records.
+        var records = $"analytics records {topic?.SourceName}{(topic is { Grid.IsSampled: true } ? " --since 1d" : "")}";
+        return topic?.Lookup is { Entries: null } lookup
+            ? $"(analytics records {pipeline.DeviceWindows[lookup.WindowName].SourceName} --last 10000; {records}) "
+                + $"| analytics modules try {module} --records - --station {id}"
+            : $"{records} --station {id} | analytics modules try {module} --records -";
     }
 
     // Enables only this module, even if the pipeline disables it. For recorded records, the modules that it depends on also stay enabled.
@@ -184,6 +197,10 @@ internal sealed class TryCommand
         var text = input ?? InputFiles.Records(file, parse.GetValue(encoding));
         if (file == "-") input = text;
         var calls = PipelineRun.Run(configured, all, file, text, parse.GetValue(topic)).InputsOf(wanted);
+        // The records may end before their first period does.
+        var periodMs = configured.Topics.Values.Where(declared => declared.Grid is { IsSampled: true }).Max(declared => declared.PeriodMs);
+        if (periodMs is { } extraMs && !calls.Any(call => call.Station == (parse.GetValue(station) ?? call.Station)))
+            calls = PipelineRun.Run(configured, all, file, text, parse.GetValue(topic), extraMs).InputsOf(wanted);
         if (calls.Count == 0)
             throw new BadArgumentsException(
                 $"These records do not trigger {wanted}, which reads {string.Join(", ", configured.Modules[wanted].Topics)}. "

@@ -61,7 +61,7 @@ internal static class BrokerCommand
             [$"{group}.dead-letters"] = partitions,
             [$"{group}.replays"] = partitions,
         };
-        foreach (var topic in pipeline.Topics.Keys) topics.TryAdd(topic, partitions);
+        foreach (var topic in pipeline.KafkaTopics) topics.TryAdd(topic.Name, partitions);
         foreach (var module in pipeline.Modules.Values) topics.TryAdd(module.OutputTopic, partitions);
         return topics;
     }

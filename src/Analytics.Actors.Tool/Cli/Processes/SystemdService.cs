@@ -89,7 +89,7 @@ internal sealed class SystemdService : IAsyncDisposable
                 return;
             }
 
-            var text = InputFiles.Json(file);
+            var text = InputFiles.PipelineText(file);
             var code = await node.CheckCodeAsync(text).ConfigureAwait(false);
             if (code.Count > 0)
             {

@@ -21,8 +21,15 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
     /// <param name="all">The topics that there are.</param>
     /// <param name="remedy">What would make it.</param>
     public BadArgumentsException NoTopic(string topic, IEnumerable<string> all, string remedy = "") =>
-        new($"Topic {topic} does not exist at {Kafka.BootstrapServers}, or this user is not authorized to see it.{remedy}"
-            + UsageErrors.DidYouMean(topic, Pipeline.Topics.ContainsKey(topic) ? all : all.Concat(Pipeline.Topics.Keys)));
+        SourceOf(topic) is { } source ? new($"{topic} is a declaration of the pipeline and not a Kafka topic. Use its source, {source}.")
+        : new($"Topic {topic} does not exist at {Kafka.BootstrapServers}, or this user is not authorized to see it.{remedy}"
+            + UsageErrors.DidYouMean(topic, Pipeline.FindKafkaTopic(topic) is not null ? all : all.Concat(TopicNames(Pipeline))));
+
+    /// <summary>Returns the source of the declaration with this name, or null if no declaration of this name reads another topic.</summary>
+    public string? SourceOf(string name) => Pipeline.Topics.GetValueOrDefault(name)?.Source is { } source && source != name ? source : null;
+
+    /// <summary>Returns the names of the Kafka topics of a pipeline.</summary>
+    public static IEnumerable<string> TopicNames(PipelineConfiguration pipeline) => pipeline.KafkaTopics.Select(topic => topic.Name);
 
     /// <summary>
     /// The options of a command that connects to Kafka. Settings that the options omit come from a running node, or from the node configuration file

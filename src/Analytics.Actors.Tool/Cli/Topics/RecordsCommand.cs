@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
@@ -37,7 +38,7 @@ internal sealed class RecordsCommand
     {
         var command = new Command("records", "Print the latest records of a topic as JSON Lines, oldest first.") { topic, last, station, since };
         var platform = new KafkaTarget.Options(command);
-        topic.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Topics.Keys));
+        topic.CompletionSources.Add(_ => KafkaTarget.Options.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
             OptionRange.Require("--last", parse.GetValue(last), LastMax);
@@ -65,8 +66,8 @@ internal sealed class RecordsCommand
     public static async Task<IReadOnlyList<RecordLine>> ReadAsync(
         KafkaTarget platform, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error, CancellationToken cancellation)
     {
-        await using var tail = new TopicTail<RecordLine>(
-            platform.Kafka, platform.Group, "records", topic, (record, headers) => take(record) is { } wanted ? RecordLine.Of(wanted, headers) : null);
+        await using var tail = new TopicTail<RecordLine>(platform.Kafka, platform.Group, "records", topic, (record, headers) =>
+            take(record with { Headers = RecordHeader.AsText(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
         var newest = await tail.NewestAsync(most, cancellation, sinceMs).ConfigureAwait(false) ?? throw platform.NoTopic(topic, tail.Topics);
         if (newest.Count == 0)
         {
@@ -90,10 +91,20 @@ internal sealed class RecordsCommand
     {
         var name = parse.GetValue(topic)!;
         Func<LogRecord, LogRecord?> take = parse.GetValue(station) is { } id
-            ? new StationFilter(platform.Pipeline.Topics.GetValueOrDefault(name), id).Take
+            ? platform.Pipeline.Sources.ContainsKey(name)
+                ? new SourceFilter(platform.Pipeline, id).Take
+                : new StationFilter(platform.Pipeline.FindKafkaTopic(name), id).Take
             : record => record;
         var output = parse.InvocationConfiguration.Output;
         var records = await ReadAsync(platform, name, most, sinceMs, take, parse.InvocationConfiguration.Error, cancellation).ConfigureAwait(false);
+        if (records.Count == 0 && parse.GetValue(station) is not null
+            && platform.Pipeline.Topics.Values.FirstOrDefault(declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
+        {
+            await parse.InvocationConfiguration.Error.WriteLineAsync(
+                $"The records of {name} name devices, and only the cluster has the entries of lookup \"{byLookup.Lookup!.Name}\". Pass a device id to --station.")
+                .ConfigureAwait(false);
+        }
+
         foreach (var record in records) await output.WriteLineAsync(record.Line).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         return CommandRoot.Done;
@@ -111,6 +122,19 @@ internal sealed class RecordsCommand
 
         public static RecordLine Of(LogRecord record, IReadOnlyList<RecordHeader> headers) =>
             new(new TailPosition(record.TimestampMs, record.Partition.Partition, record.Offset), RecordedLines.Write(record, headers));
+    }
+
+    /// <summary>Selects the whole records from which a derived declaration or a lookup gets an item for one station or device.</summary>
+    private sealed class SourceFilter(PipelineConfiguration pipeline, string id)
+    {
+        private readonly SourceItems items = new(pipeline);
+        private readonly byte[] utf8 = Encoding.UTF8.GetBytes(id);
+
+        public LogRecord? Take(LogRecord record) => (record.Key is { } key && key.Span.SequenceEqual(utf8)) || items.Of(record).Exists(Matches) ? record : null;
+
+        private bool Matches(SourceItem item) => item.Id == id || item.Reader.Scope == TopicScope.Global
+            || (item.Reader is { IsDeviceWindow: true, Lookup: not null } && LookupItems.Read(item.Json).Station == id)
+            || item.Reader.OcppViews.Append(item.Reader).Any(reader => reader.Lookup?.Entries?.GetValueOrDefault(item.Id) == id);
     }
 
     /// <summary>

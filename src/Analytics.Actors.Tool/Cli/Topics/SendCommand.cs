@@ -48,7 +48,7 @@ internal sealed class SendCommand
         // What follows the topic is a file, which the shell knows itself.
         places.CompletionSources.Add(context => context.ParseResult.GetResult(places) is { } given
             && given.Tokens.Count > Math.Min(1, context.WordToComplete.Length)
-            ? [] : KafkaTarget.Options.Names(pipeline => pipeline.Topics.Keys));
+            ? [] : KafkaTarget.Options.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
             var (topic, file) = parse.GetValue(places) is [var first, var second] ? (first, second) : (null, parse.GetValue(places)![0]);
@@ -148,6 +148,7 @@ internal sealed class SendCommand
         private readonly SemaphoreSlim room = new(InFlightMax, InFlightMax);
         private readonly StickyPartitioner unkeyed = new();
         private readonly SplitRecord split = new();
+        private SourceItems? derived;
         private readonly Dictionary<string, int> partitions = new(StringComparer.Ordinal);
         private readonly Lock gate = new();
 
@@ -293,7 +294,8 @@ internal sealed class SendCommand
         // Stations have their shards' partitions in such topics. A record that names none is read all the same.
         private string? StationOf(RecordedLine record, string topic)
         {
-            if (!platform.Pipeline.Topics.TryGetValue(topic, out var declared) || !declared.Keyed) return null;
+            if (platform.Pipeline.FindKafkaTopic(topic) is not { Keyed: true } declared) return null;
+            if (declared.IsDerived) return (derived ??= new SourceItems(platform.Pipeline)).Of(topic, record) is [var first, ..] ? first.Id : null;
             RecordSplitter.Split(declared, record.Value, split);
             return split.Events.Count == 0 ? null : split.Events[0].StationText;
         }
@@ -320,7 +322,8 @@ internal sealed class SendCommand
                 return count;
             }
 
-            if (order.Create is not { } wanted) throw platform.NoTopic(topic, all.Keys, " Use --create 4 to create it with 4 partitions.");
+            if (order.Create is not { } wanted || platform.SourceOf(topic) is not null)
+                throw platform.NoTopic(topic, all.Keys, " Use --create 4 to create it with 4 partitions.");
 
             using var admin = new TopicAdmin(platform.Kafka);
             await admin.EnsureTopicAsync(topic, wanted, cancellation: cancellation).ConfigureAwait(false);
@@ -332,7 +335,7 @@ internal sealed class SendCommand
         // A node reads a topic that it has missed from its first record; one that is only starting may find it there, and begins where its "start" says.
         private async Task AwaitReaderAsync(string topic, CancellationToken cancellation)
         {
-            if (platform.Node is null || !platform.Pipeline.Topics.ContainsKey(topic)) return;
+            if (platform.Node is null || platform.Pipeline.FindKafkaTopic(topic) is null) return;
             for (var attempt = 0; attempt < 30; attempt++)
             {
                 if (await KafkaTarget.Options.AskAsync(platform.Node, "sources", cancellation)

@@ -1,0 +1,117 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Texts;
+using CsvHelper;
+using CsvHelper.Configuration;
+
+namespace Analytics.Actors.Node.Configuration;
+
+/// <summary>Parses the CSV file of a lookup, as a spreadsheet or an editor saves it. Every value is text, so leading zeros are kept.</summary>
+internal static partial class LookupCsv
+{
+    // Spreadsheets keep the separators of a row without values.
+    private const string Blank = " ,;\t\u00A0\r\n";
+    private const string Header = $"{LookupReader.IdField},{LookupReader.StationField}";
+
+    /// <summary>Returns the entries in file order. Repeated rows, and devices with an empty station, are omitted.</summary>
+    /// <exception cref="NotReadableException">A line is invalid. The message is a fragment for a configuration problem.</exception>
+    public static IEnumerable<(string Device, string Station, int Line)> Read(string text)
+    {
+        using var rows = Rows(text).GetEnumerator();
+        if (!rows.MoveNext()) throw Invalid(1, $"is empty. It must start with the header \"{Header}\"");
+        var header = rows.Current.Values;
+        var (idColumn, stationColumn) = Columns(header, rows.Current.Line);
+        var seen = new Dictionary<string, (string Station, int Line)>(StringComparer.Ordinal);
+        while (rows.MoveNext())
+        {
+            var (line, values) = rows.Current;
+            // Concatenated files repeat their header.
+            if (values.SequenceEqual(header, StringComparer.OrdinalIgnoreCase)) continue;
+            if (values.Length <= Math.Max(idColumn, stationColumn) || values.Skip(header.Length).Any(value => value.Length > 0))
+                throw Invalid(line, $"has {values.Length} values, but the header has {header.Length}. Put values that contain the separator in quotes");
+            var (device, station) = (Id(values[idColumn], line), Id(values[stationColumn], line));
+            if (station.Length == 0) continue;
+            if (device.Length == 0) throw Invalid(line, $"has the station \"{station}\" but no device id");
+            if (seen.TryAdd(device, (station, line))) yield return (device, station, line);
+            else if (seen[device] is var (earlier, earlierLine) && earlier != station)
+                throw Invalid(line, $"assigns device \"{device}\" to station \"{station}\", but line {earlierLine} assigns it to \"{earlier}\". Remove one row");
+        }
+    }
+
+    private static (int Id, int Station) Columns(string[] header, int line)
+    {
+        var (id, station) = (Find(LookupReader.IdField), Find(LookupReader.StationField));
+        if (id >= 0 && station >= 0) return (id, station);
+        if (Array.FindLastIndex(header, name => name.Length > 0) != 1)
+            throw Invalid(line, $"must have the columns \"id\" and \"station\", or exactly two columns. The header has: {string.Join(", ", header)}");
+        // A row that is taken for the header would be lost silently.
+        if (header.Take(2).All(name => name.Any(char.IsAsciiDigit)))
+            throw Invalid(line, $"looks like an entry and not like a header. Insert the header \"{Header}\" before this line");
+        return id == 1 || station == 0 || (NamesSite(header[0]) && !NamesSite(header[1])) ? (1, 0) : (0, 1);
+
+        int Find(string name) => Array.FindIndex(header, column => column.Equals(name, StringComparison.OrdinalIgnoreCase));
+
+        // OCPP 2 calls a charger a station, so only the word "site" identifies the station column.
+        static bool NamesSite(string name) => SiteColumn().IsMatch(name);
+    }
+
+    private static string Id(string value, int line)
+    {
+        // Exports protect leading zeros from a spreadsheet with the formula ="007".
+        var id = value is ['=', '"', .. var inner, '"'] ? inner : value;
+        if (id.Any(char.IsControl)) throw Invalid(line, "has an id with a line break or another control character. Check the quotes");
+        return RoundedNumber().IsMatch(id)
+            ? throw Invalid(line, $"has the id {id}, which a spreadsheet has rounded. Format the column as text, and enter the ids again")
+            : id;
+    }
+
+    private static IEnumerable<(int Line, string[] Values)> Rows(string text)
+    {
+        var first = text.AsSpan().TrimStart(Blank);
+        var directive = SeparatorLine().Match(first[..(first.IndexOfAny('\r', '\n') is >= 0 and var end ? end : first.Length)].ToString());
+        var separator = directive.Success ? directive.Groups[1].Value : Separator(first);
+        var format = new CsvConfiguration(CultureInfo.InvariantCulture)
+        {
+            Delimiter = separator, BadDataFound = null, IgnoreBlankLines = false, TrimOptions = TrimOptions.Trim, WhiteSpaceChars = [' '],
+        };
+        using var parser = new CsvParser(new StringReader(text), format);
+        var (nextLine, skipsDirective) = (1, directive.Success);
+        while (parser.Read())
+        {
+            var (line, raw) = (nextLine, parser.RawRecord);
+            nextLine += raw.AsSpan().Count('\n');
+            if (!raw.AsSpan().ContainsAnyExcept(Blank)) continue;
+            // An open quote would swallow all following rows.
+            if (raw.AsSpan().Count('"') % 2 == 1 && raw.AsSpan().TrimEnd().Contains('\n')) throw Invalid(line, "has a quote that is never closed");
+            if (!skipsDirective) yield return (line, Array.ConvertAll(parser.Record!, value => value.Trim()));
+            skipsDirective = false;
+        }
+    }
+
+    // Returns the most frequent separator outside the quotes of the first line.
+    private static string Separator(ReadOnlySpan<char> text)
+    {
+        const string Separators = ",;\t";
+        var (counts, isQuoted) = (new int[Separators.Length], false);
+        foreach (var character in text)
+        {
+            if (character == '"') isQuoted = !isQuoted;
+            else if (!isQuoted && character == '\n') break;
+            else if (!isQuoted && Separators.IndexOf(character, StringComparison.Ordinal) is >= 0 and var index) counts[index]++;
+        }
+
+        return Separators.Substring(Array.IndexOf(counts, counts.Max()), 1);
+    }
+
+    private static NotReadableException Invalid(int line, string rule) => new(line, 1, rule);
+
+    [GeneratedRegex("""^"?sep=([^" ])"?[,;\t ]*$""", RegexOptions.IgnoreCase)]
+    private static partial Regex SeparatorLine();
+
+    [GeneratedRegex(@"^[0-9][.,][0-9]+E\+[0-9]+$")]
+    private static partial Regex RoundedNumber();
+
+    [GeneratedRegex("^site[ _-]?(id)?$", RegexOptions.IgnoreCase)]
+    private static partial Regex SiteColumn();
+}

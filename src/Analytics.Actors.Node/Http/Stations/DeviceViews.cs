@@ -1,0 +1,56 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Devices;
+
+namespace Analytics.Actors.Node.Http.Stations;
+
+/// <summary>The state of a device in one lookup.</summary>
+/// <param name="Station">The station that the device belongs to, or null if the device has no entry.</param>
+/// <param name="HeldItems">The number of items that wait for an entry.</param>
+internal sealed record DeviceEntry(string Lookup, string? Station, int HeldItems);
+
+/// <summary>Captures and describes the lookup entries of a device. Its windows are internal, and never appear as topics.</summary>
+internal static class DeviceViews
+{
+    /// <summary>Captures the entries of a device from its windows.</summary>
+    public static List<DeviceEntry> Capture(string id, IEnumerable<TopicWindow> windows) =>
+        [.. windows.OfType<LookupWindow>().Select(window => new DeviceEntry(window.Topic.Lookup!.Name, window.StationAt(id, long.MaxValue), window.HeldCount))];
+
+    /// <summary>Loads the entries of a device from its stored rows.</summary>
+    public static List<DeviceEntry> Load(PipelineConfiguration pipeline, string id, IReadOnlyList<EntityState> rows) => Capture(id,
+        from topic in pipeline.DeviceWindows.Values
+        from row in rows
+        where topic.Lookup is not null && row.Kind == EntityKind.Window && row.Key == StationRows.BeforeWindowsOf(id) + topic.Name
+        select TopicWindows.Load(topic, pipeline.TimeZone, row.State));
+
+    /// <summary>Returns all entries of an id. An entry of a fixed table needs no window, so it comes from the pipeline.</summary>
+    public static List<DeviceEntry> EntriesOf(PipelineConfiguration pipeline, CapturedStation captured) =>
+    [
+        .. captured.DeviceEntries.Concat(pipeline.DeviceWindows.Values.Select(window => window.Lookup).OfType<LookupConfiguration>()
+                .Where(lookup => lookup.Entries?.ContainsKey(captured.Id) == true).Select(lookup => new DeviceEntry(lookup.Name, lookup.Entries![captured.Id], 0)))
+            .DistinctBy(entry => entry.Lookup),
+    ];
+
+    public static JsonArray ToJson(IEnumerable<DeviceEntry> entries) =>
+        [.. entries.Select(entry => new JsonObject { ["lookup"] = entry.Lookup, ["station"] = entry.Station, ["held_items"] = entry.HeldItems })];
+
+    /// <summary>Returns a sentence that says where the items of a device go.</summary>
+    public static string Describe(string id, DeviceEntry entry) => entry.Station is { } station
+        ? $"Device \"{id}\" belongs to station \"{station}\" in lookup \"{entry.Lookup}\"."
+        : $"Device \"{id}\" has no entry in lookup \"{entry.Lookup}\" and holds {entry.HeldItems} {(entry.HeldItems == 1 ? "item" : "items")}.";
+
+    /// <summary>Returns the advice for a device without an entry, and the command to run next.</summary>
+    public static (string Detail, string Next) Advice(PipelineConfiguration pipeline, DeviceEntry entry)
+    {
+        var window = pipeline.DeviceWindows.GetValueOrDefault(entry.Lookup + LookupConfiguration.WindowSuffix);
+        if (window?.Lookup is not { } lookup) return ("", "analytics config show");
+        var limit = $"An item that waits for {DurationText.Of(lookup.HoldMs)} becomes a dead letter.";
+        return window.Source is { } source
+            ? ($"Publish its entry to topic {source}. {limit}", $"analytics records {source}")
+            : ($"Add its entry to the lookup's table, and apply the pipeline. {limit}", "analytics config apply FILE");
+    }
+}
