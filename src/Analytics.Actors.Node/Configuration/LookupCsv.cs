@@ -35,7 +35,8 @@ internal static partial class LookupCsv
             if (device.Length == 0) throw Invalid(line, $"has the station \"{station}\" but no device id");
             if (seen.TryAdd(device, (station, line))) yield return (device, station, line);
             else if (seen[device] is var (earlier, earlierLine) && earlier != station)
-                throw Invalid(line, $"assigns device \"{device}\" to station \"{station}\", but line {earlierLine} assigns it to \"{earlier}\". Remove one row");
+                throw Invalid(line,
+                    $"assigns device \"{device}\" to station \"{station}\", but line {earlierLine} assigns it to \"{earlier}\". Remove one row");
         }
     }
 

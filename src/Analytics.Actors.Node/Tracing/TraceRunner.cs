@@ -69,7 +69,8 @@ internal sealed class TraceRunner
         IReadOnlyList<RecordHeader>? headers = null)
     {
         var record = new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null);
-        if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true }) record = record with { Headers = RecordHeader.AsText(headers ?? []) };
+        if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true })
+            record = record with { Headers = RecordHeader.AsText(headers ?? []) };
         currentItems = derived.Of(record).ToLookup(item => item.Id, StringComparer.Ordinal);
         Route(record);
         Drain();

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
+using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tests.Pipeline;
@@ -111,6 +112,27 @@ public sealed class SchemaRegistryTests : IAsyncLifetime
         await SendAsync(Meter("S1", 6));
         await node.WaitAppliedAsync("METERS", 6);
         registry.RequestCount.ShouldBe(before, "a schema is asked for once");
+    }
+
+    [Fact]
+    public async Task The_replay_of_a_derived_dead_letter_is_decoded_for_its_source_and_keeps_key_and_headers()
+    {
+        var pipeline = PipelineFiles.Valid(SmallPipelines.Build(
+            """ "POWER": { "source": "METERS", "start": "earliest", "transform": "{stationId: key, value: value.value, unit: headers.unit}" } """, ""));
+        using var broker = LiveNode.StartBroker(pipeline);
+        var options = LiveNode.Options(broker.BootstrapServers, folder.FullName);
+        await using var node = new LiveNode(options with { Kafka = options.Kafka with { SchemaRegistry = registry.Options } }, pipeline);
+        await node.StartAsync();
+        using var producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers));
+        await producer.SendAsync(new TopicPartition("METERS", 0), Meter("ignored", 2), "S1"u8.ToArray(), headers: new RecordHeader("unit", "kW"u8.ToArray()));
+        await node.WaitUntilAsync("a dead letter", async () => (await node.ReadAsync("/api/v1/dead-letters?reason=unknown-schema")).AsArray().Count == 1);
+
+        var schema = """{"type": "record", "name": "Meter", "fields": [{"name": "stationId", "type": "string"}, {"name": "value", "type": "double"}]}""";
+        registry.Response = path => path.EndsWith("7?subject=METERS-value", StringComparison.Ordinal) ? (200, new { schema }) : null;
+        (await CommandRun.AtAsync(node, "dead-letters", "replay", "--all", "--by", "anna")).Code.ShouldBe(0);
+        await node.WaitAppliedAsync("POWER", 1);
+        var input = (await node.ReadAsync("/api/v1/stations/S1"))["windows"]!["POWER"]!["input"]!;
+        ((double)input["value"]!, (string?)input["unit"]).ShouldBe((2, "kW"));
     }
 
     [Theory]

@@ -31,7 +31,8 @@ internal static class DeviceViews
     public static List<DeviceEntry> EntriesOf(PipelineConfiguration pipeline, CapturedStation captured) =>
     [
         .. captured.DeviceEntries.Concat(pipeline.DeviceWindows.Values.Select(window => window.Lookup).OfType<LookupConfiguration>()
-                .Where(lookup => lookup.Entries?.ContainsKey(captured.Id) == true).Select(lookup => new DeviceEntry(lookup.Name, lookup.Entries![captured.Id], 0)))
+                .Where(lookup => lookup.Entries?.ContainsKey(captured.Id) == true)
+                .Select(lookup => new DeviceEntry(lookup.Name, lookup.Entries![captured.Id], 0)))
             .DistinctBy(entry => entry.Lookup),
     ];
 

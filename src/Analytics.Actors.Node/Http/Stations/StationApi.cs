@@ -115,7 +115,8 @@ internal static class StationApi
         if (came.Any(station => station.Lookalike is null))
         {
             // All ids are looked through, once for those that have come since the last look.
-            var alike = (await NodeApi.AskShardsAsync(node, shard => shard.Stations.Values.Where(station => !station.IsDeviceOnly).Select(station => station.Id)))
+            var alike = (await NodeApi.AskShardsAsync(
+                    node, shard => shard.Stations.Values.Where(station => !station.IsDeviceOnly).Select(station => station.Id)))
                 .ToLookup(NearestName.Skeleton, StringComparer.Ordinal);
             var told = came.Where(station => station.Lookalike?.Length > 0).Select(station => station.Id).ToHashSet(StringComparer.Ordinal);
             foreach (var station in came.Where(station => station.Lookalike is null).Reverse())
@@ -187,8 +188,9 @@ internal static class StationApi
     // Reads the passivated stations in id order until the callback returns false.
     private static async Task ScanAsync(IShardAccess node, ShardId shard, Filter filter, IEnumerable<string> inMemory, Func<StationLine, bool> take)
     {
-        if (await NodeApi.AskAsync(node, core => core.Find(shard) is not { } found || found.StationCount <= found.Stations.Values.Count(station => station.IsCounted)))
-            return;
+        var areAllInMemory = await NodeApi.AskAsync(
+            node, core => core.Find(shard) is not { } found || found.StationCount <= found.Stations.Values.Count(station => station.IsCounted));
+        if (areAllInMemory) return;
         var known = inMemory.ToHashSet(StringComparer.Ordinal);
         await ReadStoredAsync(node, shard, filter, line => !(line.Topics > 0 && filter.Takes(line.Id) && !known.Contains(line.Id)) || take(line));
     }

@@ -225,7 +225,8 @@ internal sealed class StationDiagnosis
     {
         if (entries.Count == 0)
             yield return new Finding(
-                $"Charger \"{station.Id}\" has sent OCPP messages, but they have not produced an item for any view yet.", "", "analytics stations", IsProblem: false);
+                $"Charger \"{station.Id}\" has sent OCPP messages, but they have not produced an item for any view yet.", "",
+                "analytics stations", IsProblem: false);
         if (facts.DeadLetters is [var latest, ..])
             yield return new Finding(
                 $"The device has open dead letters. The latest is {latest.Id}, from topic {latest.Letter.Source.Topic}: {latest.Letter.Reason}", "",

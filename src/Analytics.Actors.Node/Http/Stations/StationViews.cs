@@ -133,10 +133,10 @@ internal static class StationViews
         var shard = core.Running.FirstOrDefault(candidate => candidate.Stations.TryGetValue(id, out var here) && !here.IsEmpty);
         if (shard is null) return null;
         var station = shard.Stations[id];
+        var idleSinceMs = station.Context.Progress.ReadableSinceMs;
         return new CapturedStation(
             id, shard.Id, shard.Epoch, true, station.IsPaused, station.OpenCalls, shard.Outputs.Recent.Of(id, OutcomesShown),
-            [.. station.Windows.Values.Where(window => window is not DeviceWindow).Select(window => Snapshot(window, station.Context.Progress.ReadableSinceMs))],
-            Globals(shard))
+            [.. station.Windows.Values.Where(window => window is not DeviceWindow).Select(window => Snapshot(window, idleSinceMs))], Globals(shard))
         {
             IsDeviceOnly = station.IsDeviceOnly,
             DeviceEntries = DeviceViews.Capture(id, station.Windows.Values),

@@ -101,7 +101,8 @@ internal sealed class RecordsCommand
             && platform.Pipeline.Topics.Values.FirstOrDefault(declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
         {
             await parse.InvocationConfiguration.Error.WriteLineAsync(
-                $"The records of {name} name devices, and only the cluster has the entries of lookup \"{byLookup.Lookup!.Name}\". Pass a device id to --station.")
+                $"The records of {name} name devices, and only the cluster has the entries of lookup \"{byLookup.Lookup!.Name}\". "
+                + "Pass a device id to --station.")
                 .ConfigureAwait(false);
         }
 
