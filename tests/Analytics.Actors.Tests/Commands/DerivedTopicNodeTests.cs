@@ -25,6 +25,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
         await using (var node = await StartAsync(broker, strict))
         {
             await platform.SendAsync("SITES", """{"id": "CP1", "station": "S1"}""");
+            await node.WaitUntilAsync("the entry of CP1", async () => (await node.ReadAsync("/api/v1/station/why?id=CP1"))["device"] is not null);
             await SendAsync("CP1", """{"kw": 1, "alarm": "hot"}""");
             await WaitForAsync(node, "S1", "POWER", "kw", "1");
             await WaitForAsync(node, "S1", "ALARMS", "alarm", "\"hot\"");
