@@ -21,6 +21,8 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Any, Dict, List, Optional, Tuple
 
+from analytics_actors.grids import hourly
+
 #: How long a span is, how many with a charge are kept of each gun, and how many of them are new: they are compared with the others.
 SPAN_HOURS, KEPT, NEWEST = 2, 160, 50
 #: So many are needed before a gun is judged; powers that differ less are one limit.
@@ -49,7 +51,7 @@ def health(station_id: str, module_input: Dict[str, Any], settings: Settings = S
     memory = module_input.get("sohMemory") or {"until": "", "peaks": {}, "errors": {}}
     until, peaks = memory["until"], memory["peaks"]
     worn = {gun["gunNo"] for gun in module_input.get("guns") or [] if gun["health"] is not None and gun["health"] < 1}
-    now, spans = _spans(module_input, until)
+    now, spans = _spans(hourly(module_input), until)
     for span in spans:
         for gun, peak in span.items():
             kept = peaks.setdefault(gun, [])

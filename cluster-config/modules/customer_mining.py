@@ -20,7 +20,9 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
+
+from analytics_actors import NoResult
 
 #: Sessions up to these lengths, and these energies, are one class; what is above them is another.
 HOURS = (0.25, 0.5, 1, 2, 4, 8)
@@ -47,7 +49,7 @@ class Settings:
     daysNeeded: float = 14.0
 
 
-def mine(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Optional[Dict[str, Any]]:
+def mine(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
     """The kinds of one station: see the module's description."""
     memory = module_input.get("miningMemory") or {"orders": {}, "table": {}, "centres": []}
     orders, table = memory["orders"], memory["table"]
@@ -60,7 +62,7 @@ def mine(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
             orders[gun] = serial
             ended.append(session)
     if not ended:
-        return None
+        return NoResult(_why_none(module_input.get("car_order") or []))
     known = int(memory.get("to", 0))
     for day, cell, hours, kwh in sorted(ended):
         memory.setdefault("from", day)
@@ -79,6 +81,16 @@ def mine(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
         return {"kinds": module_input["kinds"], "forecast": module_input["forecast"], "miningMemory": memory}
     groups, memory["centres"] = _group(table, memory["centres"], settings.kinds)
     return {**_describe(table, groups, days, settings), "miningMemory": memory}
+
+
+def _why_none(orders: List[Dict[str, Any]]) -> str:
+    """Explain why none of these orders was counted."""
+    if not orders:
+        return "the input has no orders in car_order"
+    if any(map(_session, orders)):
+        return "all finished sessions in car_order have been counted already"
+    return ("no order is a finished session with startChargeTime, endChargeTime and an energy; "
+            'times must have the form yyyy-MM-dd HH:mm:ss, which the field type "localTime" provides')
 
 
 def _session(order: Dict[str, Any]) -> Optional[Tuple[float, str, float, float]]:

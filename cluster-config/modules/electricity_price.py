@@ -19,7 +19,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, Dict, List, Optional
+from typing import Any, Dict, List, Optional, Union
+
+from analytics_actors import NoResult
+from analytics_actors.grids import hourly
 
 
 @dataclass(frozen=True)
@@ -44,21 +47,23 @@ class Settings:
         default_factory=lambda: {"00": "sharp", "01": "peak", "02": "flat", "03": "ebb", "04": "other"})
 
 
-def fees(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Dict[str, Any]:
+def fees(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
     """Tomorrow's fees of one station: see the module's description."""
+    module_input = hourly(module_input)
     times = module_input.get("sendTime") or []
     by_gun = [[kw for kw in row if kw is not None] for row in module_input.get("outputPowerPerGunAvg") or []]
     # Some stations send no totals.
-    known = _by_hour(module_input.get("outputPowerPerStationAvg") or list(map(sum, by_gun)), times)
+    totals = module_input.get("outputPowerPerStationAvg") or []
+    known = _by_hour(totals if any(kw is not None for kw in totals) else [sum(row) if row else None for row in by_gun], times)
     if min(map(len, known)) == 0:
-        raise ValueError(f"only {sum(map(len, known))} hours of measured load are available; pricing requires a value for each hour of the day")
+        return NoResult(f"only {sum(map(len, known))} hours of measured load are available; pricing requires a value for each hour of the day")
     for hour, forecast in enumerate(_by_hour(module_input.get("loadForecast"), module_input.get("forecastTime"))):
         known[hour] += forecast
     # The hours beside it count too, and large loads more, as they make the peaks.
     load = [_mean([kw * kw for beside in (-1, 0, 1) for kw in known[(hour + beside) % 24]]) ** 0.5 for hour in range(24)]
     busiest = max(load) or 1.0
     solar = [_mean(kw) for kw in _by_hour(module_input.get("pvForecast"), module_input.get("pvForecastTime"))]
-    taken = [_mean(shares) for shares in _by_hour([_mean([kw > 0 for kw in row]) for row in by_gun], times)]
+    taken = [_mean(shares) for shares in _by_hour([_mean([kw > 0 for kw in row]) if row else None for row in by_gun], times)]
 
     electricity = _tariff(module_input, "ElectricFee", settings)
     usual = _mean(_tariff(module_input, "ServerFee", settings)) if settings.meanFee is None else settings.meanFee

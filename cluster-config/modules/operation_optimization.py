@@ -1,6 +1,6 @@
 """operation_optimization: when a station's battery charges and when it gives, so that the station's energy costs least.
 
-None where there is nothing to plan: no prices, no load, no time, or nothing that tells of a battery.
+It returns no result, with the reason, if prices, load, times or a battery are missing.
 
 The plan is for 24 hours. Its limits hold for any load, and a station's controller follows them by three rules. The newest plan
 that has the running hour in ``planTime`` counts.
@@ -48,7 +48,10 @@ import math
 from bisect import bisect_right
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple, cast
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple, Union, cast
+
+from analytics_actors import NoResult
+from analytics_actors.grids import hourly
 
 METHOD = "value-of-stored-energy/2"
 
@@ -150,16 +153,18 @@ class Limits(NamedTuple):
     feed_in_to: float
 
 
-def plan(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Optional[Dict[str, Any]]:
+def plan(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
     """The plan of one station: see the module's description."""
-    loads = _loads(module_input)
+    loads = _loads(hourly(module_input))
     if loads is None:
-        return None
+        return NoResult("the input has neither a load forecast with its times nor an hour of measured load")
     loads = _without_solar(loads, module_input)
     prices = _prices(_object(module_input.get("car_price")), settings.tariffKinds, loads.start)
     storage = _storage(module_input.get("device_storage"), settings, settings.batteries.get(station_id), loads.mean)
-    if prices is None or storage is None:
-        return None
+    if prices is None:
+        return NoResult("car_price has no electricity fee for any part of the day")
+    if storage is None:
+        return NoResult("the battery's capacity is unknown; set capacityKwh in the settings, or provide device_storage and a load above 0")
     grid_kw = _positive(module_input.get("gridCapacityKw")) or _positive(module_input.get("gridCapacity")) or math.inf
     # What a stored kWh costs; where the price is below 0, losing energy earns nothing.
     buys = [max(price, price / settings.efficiency) for price in prices]

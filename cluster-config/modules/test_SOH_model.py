@@ -6,6 +6,7 @@ import unittest
 from datetime import datetime, timedelta
 from typing import Any, Callable, Dict, List, Optional
 
+import package_path  # noqa: F401
 from SOH_model import health
 
 START = datetime(2025, 3, 1)

@@ -6,6 +6,8 @@ import unittest
 from datetime import datetime, timedelta
 from typing import Any, Dict, List, Optional
 
+import package_path  # noqa: F401
+from analytics_actors import NoResult
 from customer_mining import Settings, mine
 
 START = datetime(2025, 3, 3)
@@ -63,7 +65,7 @@ class CustomerMiningTest(unittest.TestCase):
         known = live(*history)
         charging = order(START + timedelta(days=60), 1, 10, "new", endChargeTime="2070-01-02 08:00:01")
         for orders in ([], None, [charging], [history[-1][-1]], [{}], [order(START, 1, None, "x")], [order(START, 1, 5, "x", startChargeTime="soon")]):
-            self.assertIsNone(mine("S1", {"car_order": orders, **known}), orders)
+            self.assertIsInstance(mine("S1", {"car_order": orders, **known}), NoResult, orders)
 
     def test_energy_is_what_the_car_has_gained_where_no_charger_tells_it(self) -> None:
         gained = order(START, 0.5, None, "1", beginSOC=20, soc=80, batteryNominalTotalCapacity=50)

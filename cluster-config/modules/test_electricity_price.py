@@ -6,6 +6,8 @@ import unittest
 from datetime import datetime, timedelta
 from typing import Any, Dict, List
 
+import package_path  # noqa: F401
+from analytics_actors import NoResult
 from electricity_price import Settings, fees
 
 NOON = datetime(2025, 11, 4, 12)
@@ -74,8 +76,8 @@ class ElectricityPriceTest(unittest.TestCase):
         self.assertEqual(usual, fees("S1", module_input))
 
     def test_too_little_data_is_an_error_in_words(self) -> None:
-        with self.assertRaisesRegex(ValueError, "only 2 hours of measured load are available; pricing requires a value for each hour"):
-            fees("S1", station(EVENING, outputPowerPerStationAvg=[1.0, 2.0]))
+        result = fees("S1", station(EVENING, outputPowerPerStationAvg=[1.0, 2.0]))
+        self.assertEqual(NoResult("only 2 hours of measured load are available; pricing requires a value for each hour of the day"), result)
         with self.assertRaisesRegex(ValueError, "the tariff has no ElectricFee"):
             fees("S1", station(EVENING, car_price={"feeNo": [None] * 48}))
 

@@ -8,6 +8,8 @@ import unittest
 from datetime import datetime, timedelta
 from typing import Any, Dict, List, Optional, Sequence
 
+import package_path  # noqa: F401
+from analytics_actors import NoResult
 from operation_optimization import Battery, Settings, plan
 
 MIDNIGHT = datetime(2025, 11, 4)
@@ -175,9 +177,9 @@ class OperationOptimizationTest(unittest.TestCase):
         whole = station(EVENING, 50)
         for names in (["car_price"], ["forecastTime", "sendTime"], ["loadForecast", "outputPowerPerStationAvg"], list(whole)):
             for nothing in [*NOTHING, {"feeNo": ["01"]}, 7]:
-                self.assertIsNone(plan("S1", {**whole, **{name: nothing for name in names}}, LOSSY), f"{names} {nothing}")
-        self.assertIsNone(plan("S1", {**whole, "device_storage": None}, Settings()), "nothing tells of a battery")
-        self.assertIsNone(plan("S1", {}))
+                self.assertIsInstance(plan("S1", {**whole, **{name: nothing for name in names}}, LOSSY), NoResult, f"{names} {nothing}")
+        self.assertIsInstance(plan("S1", {**whole, "device_storage": None}, Settings()), NoResult, "nothing tells of a battery")
+        self.assertIsInstance(plan("S1", {}), NoResult)
 
     def test_settings_that_cannot_be_are_refused(self) -> None:
         refused: List[Dict[str, Any]] = [
@@ -276,8 +278,8 @@ class InvariantTest(unittest.TestCase):
                     module_input[name][chance.randrange(len(module_input[name]))] = chance.choice(silly)
             with self.subTest(seed=seed):
                 result = plan("S1", module_input, chance.choice([LOSSY, Settings()]))
-                json.dumps(result, allow_nan=False)
-                plans += result is not None
+                json.dumps(result.reason if isinstance(result, NoResult) else result, allow_nan=False)
+                plans += not isinstance(result, NoResult)
         self.assertGreater(plans, 150)
 
 

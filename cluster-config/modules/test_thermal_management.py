@@ -5,6 +5,8 @@ from __future__ import annotations
 import unittest
 from typing import Any, Dict, List
 
+import package_path  # noqa: F401
+from analytics_actors import NoResult
 from thermal_management import Settings, cool
 
 HOURS = [f"2025-11-05 {hour:02}:00:00" for hour in range(24)]
@@ -43,8 +45,8 @@ class ThermalManagementTest(unittest.TestCase):
         self.assertEqual([0.45] * 24, level(cool("S1", module_input)))
 
     def test_too_little_data_is_an_error_in_words(self) -> None:
-        with self.assertRaisesRegex(ValueError, "5 hours of measured load and 24 of forecast are available; a plan requires 24 of each"):
-            cool("S1", station([1.0] * 24, outputPowerPerStationAvg=[1.0] * 5))
+        result = cool("S1", station([1.0] * 24, outputPowerPerStationAvg=[1.0] * 5))
+        self.assertEqual(NoResult("5 hours of measured load and 24 of forecast are available; a plan requires 24 of each"), result)
         with self.assertRaisesRegex(ValueError, "no host has reported its power modules"):
             cool("S1", station([1.0] * 24, device_host_dcdc=[]))
 

@@ -18,7 +18,10 @@ It reads ``device_host_dcdc``, ``outputPowerPerStationAvg`` or else ``outputPowe
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Optional, Union
+
+from analytics_actors import NoResult
+from analytics_actors.grids import hourly
 
 HOURS = 24
 # Of levels that take as much the first is chosen: the highest switches least.
@@ -55,25 +58,24 @@ class Settings:
         return self.limitC - 5
 
 
-def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Dict[str, Any]:
+def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
     """The levels of one station's hosts: see the module's description."""
     hosts = {host["hostCode"]: host.get("dcPower") or [] for host in module_input.get("device_host_dcdc") or []}
     capacity = settings.moduleKw * sum(map(len, hosts.values()))
     times, forecast = module_input.get("forecastTime") or [], module_input.get("loadForecast") or []
-    # Some stations send no totals.
-    by_gun = (sum(kw or 0.0 for kw in row) for row in module_input.get("outputPowerPerGunAvg") or [])
-    past = [kw or 0.0 for kw in module_input.get("outputPowerPerStationAvg") or by_gun]
+    past = _past(hourly(module_input))
+    measured = [kw for kw in past if kw is not None]
     if capacity == 0:
         raise ValueError("no host has reported its power modules")
-    if len(past) < HOURS or len(forecast) < HOURS:
-        raise ValueError(f"{len(past)} hours of measured load and {len(forecast)} of forecast are available; a plan requires {HOURS} of each")
+    if len(measured) < HOURS or len(forecast) < HOURS:
+        return NoResult(f"{len(measured)} hours of measured load and {len(forecast)} of forecast are available; a plan requires {HOURS} of each")
 
     # Each host takes its modules' part of the station's load.
-    usual = _help(past[-HOURS:], capacity, 0.15, settings)
+    usual = _help(measured[-HOURS:], capacity, 0.15, settings)
     now = {code: _help([sum(float(kw or 0) for kw in modules)], settings.moduleKw * max(1, len(modules)), 1.0, settings) for code, modules in hosts.items()}
     levels: Dict[str, List[float]] = {code: [] for code in hosts}
     for hour in range(HOURS):
-        days = [forecast[hour], *past[len(past) - HOURS + hour::-HOURS][:7]]
+        days = [forecast[hour], *(kw for kw in past[len(past) - HOURS + hour::-HOURS][:7] if kw is not None)]
         coming = _help(days, capacity, 1.0, settings)
         weight = 10 / (hour + 1)
         cases = 0.15 * HOURS + len(days) + weight
@@ -88,6 +90,15 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
         "boostAtC": settings.boostAtC,
         "boostUntilC": settings.boostUntilC,
     }
+
+
+def _past(module_input: Dict[str, Any]) -> List[Optional[float]]:
+    """Return the station's load in each hour, or None where it is missing. Some stations send no totals, only the power of each gun."""
+    totals = module_input.get("outputPowerPerStationAvg") or []
+    if any(kw is not None for kw in totals):
+        return totals
+    by_gun = ([kw for kw in row if kw is not None] for row in module_input.get("outputPowerPerGunAvg") or [])
+    return [sum(row) if row else None for row in by_gun]
 
 
 def _help(loads: List[float], capacity: float, weight: float, settings: Settings) -> List[float]:

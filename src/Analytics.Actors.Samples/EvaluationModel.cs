@@ -43,7 +43,8 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         var grid = StationGrid.Read(input);
         var modules = PowerModules(TolerantInput.Element(input, "device_host_dcdc"));
         var hosts = AcHosts(TolerantInput.Element(input, "device_host_acdc"));
-        if (grid is null && modules.Units == 0 && hosts.Units == 0) return ModuleResult.Nothing;
+        if (grid is null && modules.Units == 0 && hosts.Units == 0)
+            return ModuleResult.NoResult("the input has neither power values nor equipment in device_host_dcdc or device_host_acdc");
         var starts = grid?.Starts ?? default;
         var load = Load.Of(grid);
         var revenue = Revenue(grid, Tariff.Read(input, tariffKinds));

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Samples;
 
 /// <summary>
-/// The load_prediction module. It forecasts the station's average power for each of the next 24 hours from its hourly grid (168 hours) and the
-/// calendar. It returns no result if the grid contains no number or its period is not one hour.
+/// The load_prediction module. It forecasts the station's average power for each of the next 24 hours from its grid (168 hours) and the
+/// calendar. Shorter periods are aggregated to hours. It returns no result if no hour has a value or the period does not divide an hour.
 /// </summary>
 /// <remarks>The result has these fields: <list type="bullet"> <item><c>loadForecast</c>: 24 values in kW, rounded to watts, starting with the hour
 /// after the grid's latest hour. The method is <see cref="AnalogDayMedian"/>.</item> <item><c>forecastTime</c>: the start of each forecast hour as
@@ -24,7 +24,12 @@ public sealed class LoadPrediction : SynchronousModule
 
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
     {
-        if (StationGrid.Read(input) is not { PeriodHours: 1 } grid) return ModuleResult.Nothing;
+        if (StationGrid.Read(input) is not { } periods)
+            return ModuleResult.NoResult("the input has no power values in outputPowerPerStationAvg or outputPowerPerGunAvg");
+        if (periods.ToHourly() is not { } grid)
+            return ModuleResult.NoResult(string.Create(CultureInfo.InvariantCulture,
+                $"the grid's period of {periods.PeriodHours * 60:0.##} minutes does not divide an hour; set \"period\" to 1h, 15min or another divisor"));
+        if (Array.TrueForAll(grid.AverageKw, double.IsNaN)) return ModuleResult.NoResult("the grid has no complete hour with a power value yet");
         var newest = NewestStart(grid);
         var days = new DayTypes(input);
         var hours = grid.AverageKw.Length;
@@ -37,7 +42,7 @@ public sealed class LoadPrediction : SynchronousModule
 
         var forecast = new double[AnalogDayMedian.Horizon];
         var historyHours = AnalogDayMedian.Forecast(grid.AverageKw, freeHistory, freeForecast, forecast);
-        if (!Array.TrueForAll(forecast, double.IsFinite)) return ModuleResult.Nothing;
+        if (!Array.TrueForAll(forecast, double.IsFinite)) return ModuleResult.NoResult("the grid's power values do not give a finite forecast");
         for (var hour = 0; hour < forecast.Length; hour++) forecast[hour] = Math.Round(forecast[hour], 3);
 
         return ModuleResult.Write(writer =>

@@ -21,7 +21,7 @@ internal sealed class StationGrid
     /// <summary>Start of each period as written, of the year 1 where it cannot be read; empty where the input has no time for every period.</summary>
     public ReadOnlyMemory<DateTime> Starts { get; }
 
-    /// <summary>Length of a period, from the newest two times; 1 where they do not tell, or tell more than a month.</summary>
+    /// <summary>Length of a period, from the newest times; 1 where they do not tell, or tell more than a month.</summary>
     public double PeriodHours { get; }
 
     /// <summary>
@@ -34,6 +34,31 @@ internal sealed class StationGrid
         if (power is null) return null;
         var starts = Times(input, power.Length);
         return new StationGrid(power, starts, Period(starts.Span));
+    }
+
+    /// <summary>
+    /// Returns the grid with one row per hour, or null if the period does not divide an hour. An hour gets the mean of its known periods. An incomplete
+    /// first or last hour is dropped.
+    /// </summary>
+    public StationGrid? ToHourly()
+    {
+        if (PeriodHours == 1) return this;
+        var periodSeconds = (int)Math.Round(PeriodHours * 3600);
+        if (periodSeconds == 0 || 3600 % periodSeconds != 0) return null;
+        var (perHour, newest) = (3600 / periodSeconds, Starts.Span[^1]);
+        var end = Math.Max(0, AverageKw.Length - (((((newest.Minute * 60) + newest.Second) / periodSeconds) + 1) % perHour));
+        var (power, starts) = (new double[end / perHour], new DateTime[end / perHour]);
+        for (var hour = 0; hour < power.Length; hour++)
+        {
+            var first = (end % perHour) + (hour * perHour);
+            var (sum, known) = (0.0, 0);
+            foreach (var value in AverageKw.AsSpan(first, perHour))
+                if (!double.IsNaN(value)) (sum, known) = (sum + value, known + 1);
+            power[hour] = Known(sum / known);
+            starts[hour] = Starts.Span[first].Date.AddHours(Starts.Span[first].Hour);
+        }
+
+        return new StationGrid(power, starts, 1);
     }
 
     private static double[]? StationSeries(ModuleInput input)
@@ -74,6 +99,8 @@ internal sealed class StationGrid
     {
         if (starts is not [.., var before, var newest]) return 1;
         var hours = (newest - before).TotalHours;
+        // A daylight saving time change distorts at most one of the last two intervals.
+        if (starts is [.., var third, _, _] && (before - third).TotalHours is > 0 and var earlier && (hours <= 0 || earlier < hours)) hours = earlier;
         return hours is > 0 and <= 24 * 31 ? hours : 1;
     }
 

@@ -37,7 +37,7 @@ public sealed class StationGuidance : SynchronousModule
         var utilisation = Share(input, "gunUtilisation");
         var atWork = Share(input, "equipmentAtWorkShare");
         if (load is null && utilisation is null && atWork is null && TolerantInput.Number(input, "energyKwh") is null)
-            return ModuleResult.Nothing;
+            return ModuleResult.NoResult("the input has a result of neither load_prediction nor evaluation_model");
 
         Reason[] reasons =
         [

@@ -24,7 +24,8 @@ internal static class CallOutcomes
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs);
                 return alone;
             case CallOutcomeKind.Nothing:
-                Report(station, trigger, Outcome.Nothing, default, outcome.Reason.Length > 0 ? outcome.Reason : CallOutcome.NoReason, nowMs, outcome.DurationUs);
+                var reason = outcome.Reason.Length > 0 ? outcome.Reason : CallOutcome.NoReason;
+                Report(station, trigger, Outcome.Nothing, default, reason, nowMs, outcome.DurationUs);
                 return null;
             default:
                 Report(station, trigger, Outcome.Error, default, outcome.Reason, nowMs, outcome.DurationUs);

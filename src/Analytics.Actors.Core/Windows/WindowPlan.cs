@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
 
@@ -70,6 +71,7 @@ internal sealed class WindowPlan
         TariffParent = prefix.LastIndexOf('.') is > 0 and var dot ? new FieldLocator([prefix[..dot]]) : null;
         Series = series.Select(pair => Plan(Locator, pair.Field, pair.Path)).ToArray();
         RowSeries = rowSeries.Select(pair => Plan(Locator, pair.Field, pair.Path)).ToArray();
+        Hints = new SeriesHints([.. Series, .. RowSeries]);
         HasNumberRules = Series.Concat(RowSeries).Any(series => series.Numbers is not null);
         HasCapacity = topic.ShapeField is null && Fields.Any(field => field.Name == Capacity);
         ListsToCompare = Fields.Any(field => field.IsIndex);
@@ -136,6 +138,8 @@ internal sealed class WindowPlan
     /// <summary>Lists with one value per key.</summary>
     public FieldPlan[] Series { get; }
     public FieldPlan[] RowSeries { get; }
+
+    public SeriesHints Hints { get; }
 
     /// <summary>Not all numbers of its series count as they are.</summary>
     public bool HasNumberRules { get; }
@@ -220,6 +224,14 @@ internal sealed class WindowPlan
     /// <param name="value">As it is written; empty where it says no more.</param>
     public static Rejection WrongType(string member, JsonTokenType found, FieldType due, ReadOnlySpan<byte> value = default) =>
         new("wrong-type", $"{member} is {JsonText.KindName(found)}, but {Name(due)} is expected.{(value.IsEmpty ? "" : " Value: ")}{JsonText.Display(value)}");
+
+    /// <summary>Like <see cref="WrongType"/>, for a series of a grid. A word, such as a status, gets the advice to declare a state.</summary>
+    public static Rejection WrongSeriesType(string member, JsonTokenType found, FieldType due, ReadOnlySpan<byte> value)
+    {
+        var rejection = WrongType(member, found, due, value);
+        var isWord = found == JsonTokenType.String && value.Length > 2 && char.IsAsciiLetter((char)value[1]);
+        return isWord ? rejection with { Detail = $"{rejection.Detail}. If the series holds states, set \"kind\": \"state\" and \"in\" on it." } : rejection;
+    }
 
     private Rejection? CompareLists(ReadOnlySpan<byte> json, ReadOnlySpan<JsonSlice> found)
     {

@@ -28,6 +28,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         broker = LiveNode.StartBroker(pipeline);
         node = new LiveNode(broker, folder.FullName, pipeline,
             new TestModule("peak", (input, _) => input.Station == "ill" ? throw new InvalidOperationException("no model of it")
+                : input.Station == "young" ? ModuleResult.NoResult("too little history")
                 : ModuleResult.Write(writer => writer.WriteNumber("kw", 1))),
             new TestModule("advice", (_, _) => ModuleResult.Nothing));
         await node.StartAsync();
@@ -128,6 +129,15 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         results.Lines[0].ShouldMatch("Z  ill  failed: .*no model of it \\(StationDiagnosisTests.cs:[0-9]+\\)$");
         results.Lines.ShouldContain("  well  kw 1");
         (await CommandRun.AtAsync(node, "station", "ill", "why")).Lines[0].ShouldBe(why["summary"]!.ToString());
+    }
+
+    [Fact]
+    public async Task The_reason_that_a_module_gives_for_no_result_is_shown()
+    {
+        await platform.SendRealtimeAsync("young");
+        await UntilAsync("young", answer => State(answer, "modules", "peak") == "nothing");
+        (await CommandRun.AtAsync(node, "station", "young", "why")).Output.ShouldContain("Module peak has no output: too little history");
+        (await CommandRun.AtAsync(node, "station", "young")).Output.ShouldContain("too little history");
     }
 
     [Fact]

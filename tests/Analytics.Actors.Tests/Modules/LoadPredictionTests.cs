@@ -85,7 +85,44 @@ public class LoadPredictionTests
     [InlineData("""{"outputPowerPerStationAvg": "x", "outputPowerPerGunAvg": [[], []]}""")]
     [InlineData("""{"outputPowerPerStationAvg": {"a": 1}, "sendTime": 5}""")]
     [InlineData("""{"outputPowerPerStationAvg": [1, 2], "sendTime": ["2023-04-01 00:00:00", "2023-04-01 00:15:00"]}""")]
-    public void Without_an_hourly_load_there_is_nothing(string json) => Call(json).ShouldBeNull();
+    [InlineData("""{"outputPowerPerStationAvg": [1, 2], "sendTime": ["2023-04-01 00:00:00", "2023-04-01 00:45:00"]}""")]
+    [InlineData("""{"outputPowerPerStationAvg": [1, 2], "sendTime": ["2023-04-01 00:00:00", "2023-04-01 02:00:00"]}""")]
+    public void Without_an_hourly_load_there_is_a_reason_and_no_result(string json)
+    {
+        var result = new LoadPrediction().Call(JsonInput.Of(json), CancellationToken.None);
+        result.IsNothing.ShouldBeTrue();
+        result.Reason.ShouldNotBeNullOrEmpty();
+    }
+
+    [Theory]
+    [InlineData(30, 0)]
+    [InlineData(20, 2)]
+    [InlineData(15, 3)]
+    [InlineData(2, 7)]
+    public void A_period_that_divides_an_hour_gives_the_forecast_of_the_hourly_form(int minutes, int extraPeriods)
+    {
+        Call(Grid(minutes, extraPeriods))!.Value.GetRawText().ShouldBe(Call(Grid(60, 0))!.Value.GetRawText());
+
+        // The extra periods form incomplete hours at both ends. The charger is silent in one hour, and the second gun appears on the second day.
+        static string Grid(int minutes, int extra)
+        {
+            var perHour = 60 / minutes;
+            var periods = Enumerable.Range(-extra, (168 * perHour) + (2 * extra)).ToList();
+            return JsonSerializer.Serialize(new
+            {
+                sendTime = periods.Select(period => new DateTime(2023, 4, 3, 0, 0, 0, DateTimeKind.Unspecified).AddMinutes(period * minutes)),
+                outputPowerPerGunAvg = periods.Select(period => period < 0 || period >= 168 * perHour ? [900, 900] : Row(period / perHour, period % perHour)),
+            });
+
+            int?[] Row(int hour, int place) => hour == 100 ? [null, null]
+                : [5 + (hour * 7 % 31) + (place == 0 ? 1 : 0) - (place == perHour - 1 ? 1 : 0), hour < 30 ? null : 3];
+        }
+    }
+
+    [Fact]
+    public void The_start_of_daylight_saving_time_does_not_change_the_period() =>
+        Call("""{"outputPowerPerStationAvg": [2, 2, 2], "sendTime": ["2025-03-30 00:00:00", "2025-03-30 01:00:00", "2025-03-30 03:00:00"]}""")!
+            .Value.GetProperty("forecastTime")[0].GetString().ShouldBe("2025-03-30 04:00:00");
 
     [Theory]
     [InlineData("""{"outputPowerPerStationAvg": [1e308, 1e308], "gridCapacity": "x"}""")]

@@ -172,7 +172,8 @@ public class GridMergeTests
         {
             var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
             notice.Count.ShouldBe(7);
-            notice.What.ShouldEndWith("\"period\": \"15min\" to keep all rows");
+            notice.What.ShouldContain("Set \"kind\": \"gauge\"");
+            notice.What.ShouldNotContain("\"period\"");
         }
 
         // The hour that goes on, told again as it grows.

@@ -46,6 +46,18 @@ public sealed class PythonModuleTests : IAsyncLifetime
         JsonNode.DeepEquals(JsonNode.Parse(result!), JsonNode.Parse(expected)).ShouldBeTrue(result);
     }
 
+    [Theory]
+    [InlineData("def")]
+    [InlineData("async def")]
+    public async Task A_function_can_give_a_reason_for_no_result(string keyword)
+    {
+        var module = Load($"from analytics_actors import NoResult\n{keyword} f(station_id, module_input):\n    return NoResult(station_id + ' ü' * 999)\n");
+        var result = await module.CallAsync(WorkerGroupTests.Input("S1"), CancellationToken.None).AsTask().WaitAsync(Limit);
+        result.IsNothing.ShouldBeTrue();
+        result.Reason.ShouldStartWith("S1 ü ü");
+        result.Reason!.Length.ShouldBe(300);
+    }
+
     [Fact]
     public async Task Where_memory_runs_out_the_system_ends_a_worker_and_not_its_node()
     {

@@ -424,7 +424,7 @@ internal sealed class GridRows(WindowPlan plan)
                 continue;
             }
 
-            if (slice.Kind != JsonTokenType.StartArray) return WindowPlan.WrongType(series.Source, slice.Kind, FieldType.List, slice.Of(item));
+            if (slice.Kind != JsonTokenType.StartArray) return WindowPlan.WrongSeriesType(series.Source, slice.Kind, FieldType.List, slice.Of(item));
             var reader = new Utf8JsonReader(slice.Of(item));
             reader.Read();
             var count = 0;
@@ -444,7 +444,7 @@ internal sealed class GridRows(WindowPlan plan)
             var slice = found[series.Slot];
             if (!slice.HasValue) AddAbsent(series, 1, isNull: slice.IsPresent);
             else if (!TryReadNumber(slice.Kind, slice.Of(item)))
-                return WindowPlan.WrongType(series.Source, slice.Kind, FieldType.Number, slice.Of(item));
+                return WindowPlan.WrongSeriesType(series.Source, slice.Kind, FieldType.Number, slice.Of(item));
         }
 
         return null;

@@ -21,6 +21,7 @@ internal sealed class GridWindow : TopicWindow
 
     private GridColumns? grid;
     private long appliedMs;
+    private CounterDetector counters;
 
     public GridWindow(WindowContext context) : base(context)
     {
@@ -77,7 +78,7 @@ internal sealed class GridWindow : TopicWindow
             if (grid is not null && ends != grid.Ends) grid = grid.WithEnds(ends);
             var (count, lastMs, isHeard) = (rows.Rows.Length, rows.Rows[^1].LocalMs, rows.HasNumbers);
             WarnUnitJump(rows, grid);
-            if (Topic.Align != GridAlignment.Newest) WarnFinerRows(rows, grid);
+            if (Topic.Align != GridAlignment.Newest) ExtraSamples.Warn(Context, rows, grid);
             var next = Merge(rows, axis);
             if (next.Keys.Length > Math.Max(Plan.KeysMax, grid?.Keys.Length ?? 0))
             {
@@ -92,6 +93,7 @@ internal sealed class GridWindow : TopicWindow
             else if (!changed) times.WarnOutdated(axis.UtcMs(lastMs), count);
             if (rows.Repeated > 0) WarnRepeatedTime(rows, next, items);
             if (changed && grid is not null) Context.Overwrites.CompareGrids(next, grid);
+            if (changed && Topic.OutputOf is null) counters.Check(next, grid, Plan.Hints, times);
             grid = next;
         }
 
@@ -264,23 +266,6 @@ internal sealed class GridWindow : TopicWindow
         foreach (ref readonly var row in rows.Rows) (first, last) = (Math.Min(first, row.LocalMs), Math.Max(last, row.LocalMs));
         var (from, until) = GridPlacement.SpanOf(first, last, Topic, axis.PeriodMs);
         return grid!.Without(grid.Axis.Of(axis.UtcMs(from)), grid.Axis.Of(axis.UtcMs(until)), rows.Rows[0].RecordMs);
-    }
-
-    // Only the newest row of a period is kept. Updates of the current period do not cause the warning: they have an arbitrary minute or the period's
-    // own time.
-    private void WarnFinerRows(GridRows rows, GridColumns? held)
-    {
-        const long MinuteMs = 60_000;
-        var (periodMs, beforeMs) = (Context.Axis.PeriodMs, held is null || !held.HasRow(held.Count - 1) ? 0 : held.RowTimeMs(held.Count - 1));
-        foreach (ref readonly var row in rows.Rows)
-        {
-            var stepMs = row.LocalMs - beforeMs;
-            beforeMs = row.LocalMs;
-            if (stepMs >= periodMs || stepMs < MinuteMs || periodMs % stepMs != 0 || row.LocalMs % stepMs != 0) continue;
-            ref var notices = ref Context.Times.Warn();
-            notices.Finer++;
-            (notices.StepMs, notices.PeriodMs) = (stepMs, periodMs);
-        }
     }
 
     // Warns if a new row has about a thousand times the previous maximum, which suggests another unit. A station without history is compared with

@@ -232,7 +232,8 @@ internal static class ItemValidator
             var element = slice.Of(list);
             if (!plan.Elements.TryLocate(element.Span, found)) continue;
             foreach (var field in plan.Fields)
-                if (field.Type is FieldType.Time or FieldType.LocalTime && found[field.Slot].HasValue) yield return found[field.Slot].Of(element.Span).ToArray();
+                if (field.Type is FieldType.Time or FieldType.LocalTime && found[field.Slot].HasValue)
+                    yield return found[field.Slot].Of(element.Span).ToArray();
         }
     }
 

@@ -62,8 +62,14 @@ internal record struct WindowWarnings
     /// <summary>Rows that follow each other faster than periods do: one of each period counts.</summary>
     public int Finer;
 
-    /// <summary>How fast, and how long a period is.</summary>
-    public long StepMs, PeriodMs;
+    /// <summary>The period of that grid.</summary>
+    public long PeriodMs;
+
+    /// <summary>The <c>kind</c> to declare for those rows. See <see cref="SeriesHints.KindAdvice"/>.</summary>
+    public string? KindAdvice;
+
+    /// <summary>The source path of a series that only grows. See <see cref="CounterDetector"/>.</summary>
+    public string? ProbableCounter;
 
     /// <summary>Items that took the place of another one and probably say only what changed: see <see cref="PartialUpdateCheck"/>.</summary>
     public int Partial;
@@ -127,8 +133,11 @@ internal record struct WindowWarnings
             yield return ("other-unit", $"with a power value that looks like W instead of kW, or like an error code, were applied ({station}: {UnitHint}). "
                 + "Fix the value at the station. If all stations send such values, set \"scale\", \"none\" or \"max\" on the series", OtherUnit);
         if (Finer > 0)
-            yield return ("finer", $"arrived at intervals of {DurationText.Of(StepMs)}, but the grid keeps one row per {DurationText.Of(PeriodMs)} "
-                + $"({station}). Set \"period\": \"{DurationText.Of(StepMs)}\" to keep all rows", Finer);
+            yield return ("finer", $"shared a period of {DurationText.Of(PeriodMs)} with another sample, and only the newest sample of the period is kept "
+                + $"({station}). {KindAdvice}", Finer);
+        if (ProbableCounter is not null)
+            yield return ("probable-counter", $"continued the series {ProbableCounter}, which only grows and is probably a counter ({station}). "
+                + "Set \"kind\": \"counter\" on the series, with \"aggregate\": \"rate\" to get power from energy", 1);
         if (Partial > 0)
             yield return ("partial",
                 $"with fewer fields than the previous record were applied without {LostFields} ({station}). Set \"mode\": \"merge\" to keep those fields",
@@ -160,7 +169,7 @@ internal record struct WindowWarnings
 
     /// <summary>True if this kind of warning may call for a change to the pipeline.</summary>
     public static bool SuggestsConfigChange(string kind) =>
-        kind is "other-unit" or "finer" or "partial" or "same-key" or "tariff-positions" or MissingSeriesKind or ErasedKind;
+        kind is "other-unit" or "finer" or "probable-counter" or "partial" or "same-key" or "tariff-positions" or MissingSeriesKind or ErasedKind;
 
     private static string FormatTime(long localMs)
     {

@@ -1,0 +1,95 @@
+using Analytics.Actors.Core.Windows.Validation;
+
+namespace Analytics.Actors.Core.Windows.Grids;
+
+/// <summary>
+/// Detects a series without a <c>kind</c> that is probably a cumulative counter. Power also rises for hours, so rising is not enough: a series must rise
+/// for most of a day without a drop, or creep upwards from a high level as a meter reading does. The detector allocates nothing and is not persisted.
+/// </summary>
+internal struct CounterDetector
+{
+    private const long LongRunMs = 20 * 3_600_000;
+    private const int LongRunRises = 12;
+
+    // A series creeps if it is above this level and grows by at most this share per step.
+    private const double HighLevel = 1_000, SmallStep = 0.01;
+
+    // The number of creeping steps that identify a counter: periods or records for a series that is named like energy, records for another series.
+    private const int EnergyPeriods = 3, EnergyRecords = 6, UnknownRecords = 24;
+
+    // Counts across records, because a short window or a long period keeps too few of the samples.
+    private byte creepingRecords;
+    private bool isReported;
+
+    /// <summary>Examines a changed grid. Warns at most once per period.</summary>
+    public void Check(GridColumns grid, GridColumns? before, SeriesHints hints, EventTimeValidator times)
+    {
+        if (grid.EndLocalMs != before?.EndLocalMs) isReported = false;
+        if (isReported || FindCounter(grid, before, hints) is not (>= 0 and var series)) return;
+        isReported = true;
+        times.Warn().ProbableCounter = hints.Sources[series];
+    }
+
+    private int FindCounter(GridColumns grid, GridColumns? before, SeriesHints hints)
+    {
+        var (creeping, hasOtherStep) = (-1, false);
+        for (var series = 0; series < hints.Sources.Length; series++)
+        {
+            if (ColumnOf(grid, series) is not { } column) continue;
+            var quantity = hints.Quantities[series];
+            var earlier = before is null || quantity == SeriesQuantity.Power ? null : ColumnOf(before, series);
+            for (var key = 0; key < column.Width; key++)
+            {
+                var value = column[((grid.Count - 1) * column.Width) + key];
+                if (double.IsNaN(value)) continue;
+                if (HasOnlyGrown(grid, column, key, quantity)) return series;
+                if (earlier is null || key >= earlier.Width) continue;
+                if (series < grid.Keyed.Length && !grid.Keys[key].AsSpan().SequenceEqual(before!.Keys[key])) continue;
+                var previous = Latest(earlier, before!.Count, key);
+                if (Creeps(previous, value)) creeping = series;
+                else hasOtherStep |= previous >= HighLevel && value != previous;
+            }
+        }
+
+        if (hasOtherStep) creepingRecords = 0;
+        if (hasOtherStep || creeping < 0) return -1;
+        if (creepingRecords < byte.MaxValue) creepingRecords++;
+        return creepingRecords >= (hints.Quantities[creeping] == SeriesQuantity.Energy ? EnergyRecords : UnknownRecords) ? creeping : -1;
+    }
+
+    // Walks back from the newest period to the last drop, which for power is a few periods away.
+    private static bool HasOnlyGrown(GridColumns grid, GridColumn column, int key, SeriesQuantity quantity)
+    {
+        var later = column[((grid.Count - 1) * column.Width) + key];
+        var (rises, creeps) = (0, quantity == SeriesQuantity.Energy);
+        for (var row = grid.Count - 2; row >= 0 && later > 0; row--)
+        {
+            var value = column[(row * column.Width) + key];
+            if (double.IsNaN(value)) continue;
+            // Stopping at an unchanged newest value avoids scanning the whole window of a constant series.
+            if (value > later || (value == later && rises == 0)) return false;
+            if (value < later)
+            {
+                rises++;
+                creeps &= Creeps(value, later);
+            }
+
+            if ((creeps && rises >= EnergyPeriods) || (rises >= LongRunRises && (grid.Count - 1 - row) * grid.PeriodMs >= LongRunMs)) return true;
+            later = value;
+        }
+
+        return false;
+    }
+
+    // Returns the key's value in the newest period or, if each record carries one key, in the period before it.
+    private static double Latest(GridColumn column, int rows, int key)
+    {
+        var index = ((rows - 1) * column.Width) + key;
+        return column.IsMissing(index) && rows > 1 ? column[index - column.Width] : column[index];
+    }
+
+    private static bool Creeps(double earlier, double later) => earlier >= HighLevel && later > earlier && later - earlier <= earlier * SmallStep;
+
+    private static GridColumn? ColumnOf(GridColumns grid, int series) =>
+        series < grid.Keyed.Length ? grid.Keyed[series] : grid.Single[series - grid.Keyed.Length];
+}
