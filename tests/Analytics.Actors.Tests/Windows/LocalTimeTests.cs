@@ -1,9 +1,11 @@
 using System.Text;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Pipeline;
 
 namespace Analytics.Actors.Tests.Windows;
@@ -56,6 +58,20 @@ public class LocalTimeTests
         var window = Apply(Field.Replace("localTime", "time", StringComparison.Ordinal), """{"at": 1762272600}""");
         Json(window).ShouldBe("""{"start":1762272600}""");
         Json(TopicWindows.Load(Topic(Field), Zone, window.Save())).ShouldBe("""{"start":"2025-11-04 08:10:00"}""");
+    }
+
+    [Fact]
+    public void Orders_in_an_event_time_window_have_the_selected_fields()
+    {
+        var pipeline = PipelineFiles.Valid($$"""
+            { "timeZone": "-08:00", "topics": { "T": { {{Orders}} {{Field}} } }, "modules": { "m": { "topics": ["T"], "trigger": { "window": "1min" } } } }
+            """);
+        using var output = new StringWriter();
+        TraceFile.Run(pipeline, new Dictionary<string, IModule>(), "records",
+            $$"""{"topic": "T", "timestamp": {{NowMs}}, "value": {"stationId": "S1", "at": 1762272600} }""", output, settleMs: 600_000);
+        output.ToString().ShouldContain("""
+            "orders":[{"start":"2025-11-04 08:10:00"}]
+            """);
     }
 
     [Fact]

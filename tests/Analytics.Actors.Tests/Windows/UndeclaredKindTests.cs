@@ -35,6 +35,10 @@ public class UndeclaredKindTests
             .ShouldBeEmpty();
     }
 
+    [Fact]
+    public void A_load_that_rises_after_a_constant_day_is_not_reported() =>
+        Warnings("power", 15, 672, Samples(120, 15 * MinuteMs, sample => 2 + Math.Max(0, sample - 96))).ShouldBeEmpty();
+
     [Theory]
     [InlineData("power", 120_000, "\"kind\": \"gauge\"")]
     [InlineData("power", 10_000, "\"kind\": \"gauge\"")]
@@ -50,7 +54,7 @@ public class UndeclaredKindTests
 
     [Fact]
     public void Guns_that_report_once_per_period_at_different_times_are_not_reported() =>
-        Warnings("power", 60, 4, Enumerable.Range(0, 12).Select(i => ((((i / 2) * 60) + ((i % 2) * 15)) * MinuteMs, i % 2, 7))).ShouldBeEmpty();
+        Warnings("power", 60, 4, Enumerable.Range(0, 12).Select(i => (((i / 2 * 60) + (i % 2 * 15)) * MinuteMs, i % 2, 7))).ShouldBeEmpty();
 
     [Fact]
     public void A_status_in_a_series_is_rejected_with_the_kind_to_declare() =>

@@ -68,12 +68,10 @@ internal struct CounterDetector
             if (double.IsNaN(value)) continue;
             // Stopping at an unchanged newest value avoids scanning the whole window of a constant series.
             if (value > later || (value == later && rises == 0)) return false;
-            if (value < later)
-            {
-                rises++;
-                creeps &= Creeps(value, later);
-            }
-
+            // A run is measured from its first rise, so a constant base load before it does not lengthen it.
+            if (value == later) continue;
+            rises++;
+            creeps &= Creeps(value, later);
             if ((creeps && rises >= EnergyPeriods) || (rises >= LongRunRises && (grid.Count - 1 - row) * grid.PeriodMs >= LongRunMs)) return true;
             later = value;
         }
