@@ -6,16 +6,20 @@ namespace Analytics.Actors.Simulation;
 /// <summary>
 /// The command line of the simulator. <c>--seeds N</c> runs seeds. <c>--torture</c> grows a cluster from 1 to 6 nodes and shrinks it again.
 /// <c>--bugs [N]</c> checks that the simulator finds all planted bugs, or a fixed sample of N bugs. <c>--sample K</c> selects another sample.
+/// <c>--telemetry</c> selects the telemetry workload, or the planted bugs that use it.
 /// Exit codes: 0 success, 2 bad arguments, 3 crash, 4 wrong data, 5 no progress.
 /// </summary>
 internal static class CommandLine
 {
     private const string Usage =
-        "--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] [--all] | --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] "
-            + "[--seeds N] [--seed S] [--nodes K]";
+        "--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] [--telemetry] [--all] | --torture [--seeds N] [--seed S] "
+            + "| --bugs [N] [--sample K] [--telemetry] [--seeds N] [--seed S] [--nodes K]";
 
     // Every so many seeds are run twice: the trace must be the same.
     private const int RepeatEvery = 50;
+
+    // One seed in this many also runs the telemetry workload.
+    private const int TelemetryEvery = 5;
 
     public static int Run(string[] args)
     {
@@ -46,16 +50,19 @@ internal static class CommandLine
             {
                 // After a failure only earlier seeds are still of interest: the first one is told.
                 if (Volatile.Read(ref worst) is { } known && known.Seed < seed) return;
-                var one = Stopwatch.StartNew();
-                var result = Simulator.Run(seed, options.MakeBug(), options.Nodes);
-                var isSame = seed % RepeatEvery != 0 || Simulator.Run(seed, options.MakeBug(), options.Nodes).TraceHash == result.TraceHash;
-                if (!isSame)
-                    result = result with { Verdict = Verdict.WrongData,
-                        Findings = [new Finding("a second run of the same seed took another course"), .. result.Findings] };
-                lock (total)
+                foreach (var makeBug in options.RunsOf(seed))
                 {
-                    total.Add(result, one.Elapsed);
-                    if (result.Verdict != Verdict.Right && (worst is null || seed < worst.Seed)) worst = result;
+                    var one = Stopwatch.StartNew();
+                    var result = Simulator.Run(seed, makeBug(), options.Nodes);
+                    var isSame = seed % RepeatEvery != 0 || Simulator.Run(seed, makeBug(), options.Nodes).TraceHash == result.TraceHash;
+                    if (!isSame)
+                        result = result with { Verdict = Verdict.WrongData,
+                            Findings = [new Finding("a second run of the same seed took another course"), .. result.Findings] };
+                    lock (total)
+                    {
+                        total.Add(result, one.Elapsed);
+                        if (result.Verdict != Verdict.Right && (worst is null || seed < worst.Seed)) worst = result;
+                    }
                 }
             }
         });
@@ -72,7 +79,7 @@ internal static class CommandLine
         Console.WriteLine(Drawn(failed));
         foreach (var finding in failed.Findings.Take(10)) Console.WriteLine("  " + finding.Text);
         if (failed.Findings.Count > 10) Console.WriteLine($"  and {failed.Findings.Count - 10} more");
-        var again = Simulator.Run(failed.Seed, options.MakeBug(), options.Nodes, keepsHistory: true);
+        var again = Simulator.Run(failed.Seed, options.MakeBug() with { UsesTelemetry = failed.UsesTelemetry }, options.Nodes, keepsHistory: true);
         if (again.TraceHash != failed.TraceHash) Console.WriteLine($"  a second run took another course: its trace is {again.TraceHash:x16}");
         var concerns = failed.Findings.Count > 0 ? failed.Findings[0].Concerns : [];
         var lines = options.ShowsAll || concerns.Count == 0 ? again.History : again.History.Where(line => Concerns(line, concerns)).ToList();
@@ -83,7 +90,8 @@ internal static class CommandLine
             Console.WriteLine("  " + (line.Length > 300 && !options.ShowsAll ? line[..300] + " ..." : line));
         Console.WriteLine(
             $"repeat: dotnet run -c Release --project tests/Analytics.Actors.Simulation -- --seeds 1 "
-                + $"--seed {failed.Seed}{(options.Nodes is { } nodes ? $" --nodes {nodes}" : "")}{(options.Bug is { } bug ? $" --bug {bug}" : "")}");
+                + $"--seed {failed.Seed}{(options.Nodes is { } nodes ? $" --nodes {nodes}" : "")}{(options.Bug is { } bug ? $" --bug {bug}" : "")}"
+                + (failed.UsesTelemetry ? " --telemetry" : ""));
         return (int)failed.Verdict;
     }
 
@@ -106,7 +114,7 @@ internal static class CommandLine
     // Every planted bug has to be found; how many seeds that takes is the simulator's own measure.
     private static int Hunt(Options options)
     {
-        var all = PlantedBugs.All;
+        var all = options.UsesTelemetry ? TelemetryBugs.All : PlantedBugs.All;
         var hunted = all.ToList();
         if (options.BugCount is { } count && count < all.Count)
         {
@@ -140,6 +148,8 @@ internal static class CommandLine
     private sealed class Totals
     {
         private readonly List<double> seconds = [];
+        private readonly HashSet<int> seeds = [];
+        private int telemetryRuns;
         private long parts, sentOn, uploads, revisions, timedOut, passivated, steered, virtualMs;
 
         // Of all seeds: the same as before where a change has changed nothing of what is done.
@@ -150,6 +160,8 @@ internal static class CommandLine
         public void Add(SimulationResult result, TimeSpan took)
         {
             Last = result;
+            seeds.Add(result.Seed);
+            if (result.UsesTelemetry) telemetryRuns++;
             seconds.Add(took.TotalSeconds);
             parts += result.Checkers.EventsApplied;
             sentOn += result.Checkers.EventsForwarded;
@@ -163,9 +175,10 @@ internal static class CommandLine
         }
 
         public string Describe(int first, TimeSpan elapsed) => string.Create(CultureInfo.InvariantCulture,
-            $"{seconds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({parts} parts "
+            $"{seeds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({parts} parts "
                 + $"applied, {sentOn} sent on by the shard that read them, {uploads} uploads, {revisions} of them revisions, {timedOut} batches by "
-                + $"deadline, {passivated} stations passivated, {steered} orders for stations; a seed "
+                + $"deadline, {passivated} stations passivated, {steered} orders for stations, "
+                + $"{telemetryRuns} telemetry runs; a seed "
                 + $"takes {seconds.Order().ElementAt(seconds.Count / 2):0.00} s in the median); trace {trace:x16}");
     }
 
@@ -182,8 +195,16 @@ internal static class CommandLine
         public int? BugCount { get; private init; }
         public int Sample { get; private init; }
         public bool ShowsAll { get; private init; }
+        public bool UsesTelemetry { get; private init; }
 
         public PlantedBug MakeBug() => Bug is null ? PlantedBug.None : PlantedBugs.Find(Bug)!();
+
+        /// <summary>Returns the bug of each run of a seed. The bug also selects the workload.</summary>
+        public IEnumerable<Func<PlantedBug>> RunsOf(int seed)
+        {
+            if (!UsesTelemetry) yield return MakeBug;
+            if (UsesTelemetry || (Bug is null && seed % TelemetryEvery == 0)) yield return () => MakeBug() with { UsesTelemetry = true };
+        }
 
         public static Options Read(string[] args)
         {
@@ -203,6 +224,7 @@ internal static class CommandLine
                     "--minutes" => options with { Minutes = Number(1) },
                     "--sample" => options with { Sample = Number(0) },
                     "--torture" => options with { Tortures = true },
+                    "--telemetry" => options with { UsesTelemetry = true },
                     "--all" => options with { ShowsAll = true },
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null
                         ? bug

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Simulation;
@@ -8,41 +9,27 @@ internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
 /// <param name="VirtualMs">The duration of the run in virtual time.</param>
 internal sealed record SimulationResult(
     int Seed, Verdict Verdict, IReadOnlyList<Finding> Findings, ulong TraceHash, Scenario Scenario, Faults Faults, Checkers Checkers,
-    IReadOnlyList<string> History, long VirtualMs);
+    IReadOnlyList<string> History, long VirtualMs)
+{
+    public bool UsesTelemetry { get; init; }
+}
 
 /// <summary>Runs one seed: a phase with faults, then a healing phase in which the cluster must become idle with all invariants intact.</summary>
 internal static class Simulator
 {
-    private const int FaultPhaseMs = 20_000;
-    private const int HealingLimitMs = 180_000;
+    internal const int FaultPhaseMs = 20_000;
+    internal const int HealingLimitMs = 180_000;
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory = false)
     {
+        if (bug.UsesTelemetry) return TelemetrySimulator.Run(seed, bug, nodes, keepsHistory);
         var world = new World(seed, keepsHistory);
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
-        var settings = new ShardSettings
-        {
-            Pipeline = Workload.Draw(world.Random),
-            Group = "sim",
-            ShardCount = scenario.Shards,
-            StoreId = "5eed5eed5eed",
-            DetailedEvents = true,
-            EnvelopeBytesMax = scenario.EnvelopeBytesMax,
-            CallsMax = scenario.CallsMax,
-            WriteAheadCheckpoints = scenario.CarefulCheckpoints,
-            OutboxBytesMax = scenario.OutboxBytesMax,
-            StationsMax = scenario.StationsMax,
-            PassivateAfterMs = scenario.PassivateAfterMs,
-            RetainedStationsMax = scenario.RetainedStationsMax,
-            ArrivalsMax = scenario.ArrivalsMax,
-            PartitionCounts = PartitionCounts,
-            ReportsLogEnds = true,
-        };
+        var settings = SettingsOf(scenario, Workload.Draw(world.Random));
         var cluster = new Cluster(world, scenario, settings, faults, bug) { Sources = Workload.Sources(settings) };
         var workload = new Workload(world, cluster.Log, settings, scenario.Stations, scenario.IsTransactional);
-        var verdict = Verdict.Right;
-        try
+        return Judge(seed, cluster, () =>
         {
             cluster.Start();
             new Disturbances(cluster).Start(FaultPhaseMs);
@@ -51,8 +38,39 @@ internal static class Simulator
             world.Run(World.StartMs + FaultPhaseMs);
             cluster.Heal();
             var isAtRest = RunUntilIdle(world, cluster);
-            if (!isAtRest) verdict = Verdict.NoProgress;
             cluster.Checkers.Verify(workload, isAtRest);
+            return isAtRest;
+        });
+    }
+
+    internal static ShardSettings SettingsOf(Scenario scenario, PipelineConfiguration pipeline) => new()
+    {
+        Pipeline = pipeline,
+        Group = "sim",
+        ShardCount = scenario.Shards,
+        StoreId = "5eed5eed5eed",
+        DetailedEvents = true,
+        EnvelopeBytesMax = scenario.EnvelopeBytesMax,
+        CallsMax = scenario.CallsMax,
+        WriteAheadCheckpoints = scenario.CarefulCheckpoints,
+        OutboxBytesMax = scenario.OutboxBytesMax,
+        StationsMax = scenario.StationsMax,
+        PassivateAfterMs = scenario.PassivateAfterMs,
+        RetainedStationsMax = scenario.RetainedStationsMax,
+        ArrivalsMax = scenario.ArrivalsMax,
+        PartitionCounts = PartitionCounts,
+        ReportsLogEnds = true,
+    };
+
+    /// <summary>Executes a run and derives its verdict from the findings.</summary>
+    /// <param name="run">Returns true if the cluster became idle.</param>
+    internal static SimulationResult Judge(int seed, Cluster cluster, Func<bool> run)
+    {
+        var (world, faults) = (cluster.World, cluster.Faults);
+        Verdict verdict;
+        try
+        {
+            verdict = run() ? Verdict.Right : Verdict.NoProgress;
             if (cluster.Checkers.Findings.Any(finding => finding.Text != NotIdle)) verdict = Verdict.WrongData;
         }
         catch (Exception failure)
@@ -61,8 +79,8 @@ internal static class Simulator
             cluster.Checkers.Report(new Finding(failure.ToString()));
         }
 
-        return new SimulationResult(seed, verdict, cluster.Checkers.Findings, world.TraceHash, scenario, faults, cluster.Checkers, world.History,
-            world.NowMs - World.StartMs);
+        return new SimulationResult(seed, verdict, cluster.Checkers.Findings, world.TraceHash, cluster.Scenario, faults, cluster.Checkers, world.History,
+            world.NowMs - World.StartMs) { UsesTelemetry = cluster.Bug.UsesTelemetry };
     }
 
     internal static readonly Dictionary<string, int> PartitionCounts = new() { [Workload.FirstOutput] = 2, [Workload.SecondOutput] = 1,
@@ -91,7 +109,7 @@ internal static class Simulator
         return true;
     }
 
-    private static bool Fail(Cluster cluster)
+    internal static bool Fail(Cluster cluster)
     {
         var restless = cluster.PendingWork.ToList();
         cluster.Checkers.Report(

@@ -138,8 +138,7 @@ internal sealed class Resharding
         switch (row.Kind)
         {
             case EntityKind.Station:
-                // The row of a device holds only a timer.
-                var isStation = pipeline.DeviceWindows.Count == 0 || StationRows.IsPaused(row);
+                var isStation = pipeline.DeviceWindows.Count == 0 || !StationRows.HasOnlyWakeTime(row);
                 return new MovedEntity(row.Kind, row.Key, ShardOf(row.Key, isStation), MoveCalls(row, from));
             case EntityKind.Window:
                 return new MovedEntity(row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), !StationRows.IsDeviceRow(pipeline, row)), null);

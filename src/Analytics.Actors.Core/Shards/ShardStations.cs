@@ -53,6 +53,7 @@ internal sealed class ShardStations
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
         expiry = new ExpiryScan(settings.Pipeline, nowMs);
         stationContext.Derived.StationAppears = Include;
+        stationContext.Derived.Messages = new DeviceMessages(settings, outputs);
     }
 
     public ResidentStations Residents { get; }
@@ -71,6 +72,8 @@ internal sealed class ShardStations
     /// <summary>Updates the station's timer and lists the station for the next checkpoint if it has changed.</summary>
     public void Track(Station station)
     {
+        // The rows of a device outlive those of its station. The count must change in the checkpoint that deletes the station's rows.
+        if (stationContext.HasDevices && station is { IsCounted: true, IsDeviceOnly: true }) Forget(station, []);
         if (!station.IsListed && station.IsDirty)
         {
             station.IsListed = true;
@@ -113,7 +116,7 @@ internal sealed class ShardStations
 
     public void FireTimers(long nowMs)
     {
-        expiry.TimePassed(scan.IsDone && (Count > Residents.Stations.Count || settings.Pipeline.DeviceWindows.Count > 0), nowMs);
+        expiry.TimePassed(scan.IsDone && (Count > Residents.Stations.Count || stationContext.HasDevices), nowMs);
         while (timers.TakeDue(nowMs) is { } id)
         {
             if (Residents.Find(id) is { } station)

@@ -105,7 +105,7 @@ internal sealed class StationCommandQueue(ShardStations stations, CallRegister c
     private void Execute(Station station, StationRequest order, long nowMs)
     {
         found.Remove(order.Number, out var keys);
-        if (!station.IsCounted && !(order.Order == StationCommand.Forget && station.IsDeviceOnly))
+        if (!station.IsCounted && !(order.Order == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
         {
             ended.Add(new StationCommandEnded(order.Number, StationCommandOutcome.UnknownStation));
             return;

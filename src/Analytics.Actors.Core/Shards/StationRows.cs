@@ -110,6 +110,10 @@ internal static class StationRows
     /// <summary>True if the row belongs to a window of a device.</summary>
     public static bool IsDeviceRow(PipelineConfiguration pipeline, EntityState row) => pipeline.DeviceWindows.ContainsKey(TopicOf(row));
 
+    /// <summary>True if an actor's own row holds nothing but its wake time, as the row of a device does.</summary>
+    public static bool HasOnlyWakeTime(EntityState row) =>
+        StationState.Parser.ParseFrom(row.State) is { Paused: false, Triggers.Count: 0, Waiting.Count: 0, Intervals.Count: 0 };
+
     /// <summary>Whether a station's own row says that an operator has paused it.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
 

@@ -35,6 +35,9 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
     /// <summary>Called before the first item is applied to a station.</summary>
     public Action<Station>? StationAppears { get; set; }
 
+    /// <summary>Sends the items of devices. The shard sets it before the first delivery.</summary>
+    public DeviceMessages? Messages { get; set; }
+
     /// <summary>The number of station events applied, by declaration.</summary>
     public IReadOnlyDictionary<string, long> Applied => applied;
 
@@ -94,7 +97,7 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
     }
 
     void IDeviceOutput.Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin) =>
-        outputs.Forward(station, topic.Name, item, origin, current.TraceParent);
+        Messages!.Add(station, topic.Name, item, origin, current.TraceParent);
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
         outputs.Reject(EventOf(topic, origin).ToDeadLetter(0, RejectedForm.Item, actor.Id, reason, item, nowMs));
@@ -134,6 +137,7 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
     // Groups consecutive items of the same declaration and record, and applies all groups at once.
     private void Finish()
     {
+        Messages?.Send();
         if (items.Length < local.Count) (items, indexes) = (new ReadOnlyMemory<byte>[local.Count], new int[local.Count]);
         var all = CollectionsMarshal.AsSpan(local);
         for (int first = 0, end; first < all.Length; first = end)
@@ -165,7 +169,8 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
     {
         var isCurrent = origin.Source == current.Source && origin.Offset == current.Place.Offset;
         var replay = isCurrent && current.Replay is { } from ? new Protocol.ReplayedFrom(from) { Topic = topic } : null;
-        return new StationEvent(origin.Source with { Topic = topic }, new EventOffset(origin.Offset, origin.Index, 0), origin.TimestampMs, default, default, default, replay)
+        var place = new EventOffset(origin.Offset, origin.Index, 0);
+        return new StationEvent(origin.Source with { Topic = topic }, place, origin.TimestampMs, default, default, default, replay)
         {
             TraceParent = current.TraceParent, IsReprocessed = isCurrent && current.IsReprocessed,
         };

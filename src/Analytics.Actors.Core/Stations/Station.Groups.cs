@@ -12,8 +12,21 @@ namespace Analytics.Actors.Core.Stations;
 // The part of a station that applies one event to several windows, closes periods, and holds the windows of a device.
 internal sealed partial class Station
 {
-    /// <summary>True if the actor is only a device. It is then not counted as a station, and no module is called for it.</summary>
-    public bool IsDeviceOnly => Context.Pipeline.DeviceWindows.Count > 0 && !IsPaused && Windows.Count > 0 && Windows.Values.All(window => window is DeviceWindow);
+    /// <summary>
+    /// True if the pipeline has devices, and this actor has none of the state of a station. It is then not counted as a station, and no module is called
+    /// for it. An actor can be both, such as a charger without a lookup, or a site whose id is the key of a list of devices.
+    /// </summary>
+    public bool IsDeviceOnly => Context.HasDevices && !HasStationState && intervals.All.Count == 0;
+
+    private bool HasStationState
+    {
+        get
+        {
+            foreach (var window in windows.All.All)
+                if (window is not DeviceWindow && !window.IsEmpty) return true;
+            return IsPaused || !HasNoPendingWork;
+        }
+    }
 
     /// <summary>Applies the items of several declarations. All windows are updated first, and then each module is triggered once.</summary>
     /// <param name="pending">The batches that the record has opened.</param>

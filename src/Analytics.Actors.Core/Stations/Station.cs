@@ -185,7 +185,8 @@ internal sealed partial class Station
     /// </summary>
     public void GlobalChanged(TopicConfiguration topic, long nowMs)
     {
-        if (IsDeviceOnly) return;
+        // An actor that was loaded for a buffered record may turn out to be a device.
+        if (Context.HasDevices && !IsCounted) return;
         if (TriggerCount > 0) isDirty = true;
         calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], nowMs);
         AdvanceCalls(nowMs);
@@ -233,7 +234,7 @@ internal sealed partial class Station
     public void Expire(long nowMs)
     {
         windows.Expire(nowMs);
-        if (intervals.All.Count == 0 || !IsEmpty) return;
+        if (intervals.All.Count == 0 || HasStationState) return;
         intervals.Clear();
         isDirty = true;
     }

@@ -31,6 +31,7 @@ internal sealed class StationContext
         WindowContexts = windowContexts;
         Globals = globals;
         Progress = progress;
+        HasDevices = pipeline.DeviceWindows.Count > 0;
         Derived = new DerivedItems(pipeline, outputs);
         ZoneField = pipeline.StationTimeZone is { } zone ? new FieldLocator([zone.Member]) : null;
         Modules = pipeline.Modules.Values.Where(module => module.Enabled).ToDictionary(module => module.Name, StringComparer.Ordinal);
@@ -48,6 +49,9 @@ internal sealed class StationContext
     public GlobalWindows Globals { get; }
     public ISourceProgress Progress { get; }
     public DerivedItems Derived { get; }
+
+    /// <summary>True if the pipeline has a lookup or an OCPP view, so that an actor can be a device.</summary>
+    public bool HasDevices { get; }
 
     /// <summary>Enabled modules by name.</summary>
     public Dictionary<string, ModuleConfiguration> Modules { get; }

@@ -166,6 +166,9 @@ internal sealed class Checkers(Cluster cluster)
 
     public void Killed(string station, long trigger) => bounds.Killed(station, trigger, Report);
 
+    /// <summary>Checks, after a graceful stop, that no output and no message between shards was lost.</summary>
+    public void VerifyDelivery() => Outboxes.Verify(Report);
+
     /// <summary>Compares everything that committed with the log and the produced records, at the end of a run.</summary>
     /// <param name="isAtRest">True if the cluster became idle. Missing results then also count as failures.</param>
     public void Verify(Workload workload, bool isAtRest)
@@ -178,7 +181,7 @@ internal sealed class Checkers(Cluster cluster)
         new RulesChecker(cluster).Verify(Report);
         commands.Verify(Report);
         if (!isAtRest) return;
-        Outboxes.Verify(Report);
+        VerifyDelivery();
         new AppliedChecker(cluster, workload, folds).Verify(Report);
         new DeadLetterChecker(cluster, workload).Verify(Report);
     }

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Simulation;
@@ -43,7 +44,11 @@ internal sealed partial class Cluster
 
     /// <summary>What a node runs with this version of the configuration.</summary>
     public ShardSettings SettingsOf(long version) =>
-        Bug.OnSettings(Settings with { Pipeline = Workload.Version(Settings.Pipeline, version), ConfigurationVersion = version });
+        Bug.OnSettings(Settings with { Pipeline = PipelineOf?.Invoke(version) ?? Workload.Version(Settings.Pipeline, version), ConfigurationVersion = version });
+
+    /// <summary>Returns the pipeline of a version. If null, the versions are those of the standard workload.</summary>
+    public Func<long, PipelineConfiguration>? PipelineOf { get; init; }
+
     public Faults Faults { get; set; }
     public PlantedBug Bug { get; }
     public Network Network { get; }

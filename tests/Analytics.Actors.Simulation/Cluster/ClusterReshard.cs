@@ -22,8 +22,7 @@ internal sealed partial class Cluster
     {
         if (!Settings.KeyedTopics.Any())
         {
-            var drawn = World.Random.Next(1, 7);
-            Reshard(drawn == Settings.ShardCount ? 7 : drawn);
+            Reshard();
             return;
         }
 
@@ -42,6 +41,13 @@ internal sealed partial class Cluster
             workload.Use(Settings);
         };
         Reshard(Settings.ShardCount + World.Random.Next(1, 4));
+    }
+
+    /// <summary>Changes to a random number of shards. The pipeline must have no keyed topics.</summary>
+    public void Reshard()
+    {
+        var drawn = World.Random.Next(1, 7);
+        Reshard(drawn == Settings.ShardCount ? 7 : drawn);
     }
 
     private void Reshard(int shards)

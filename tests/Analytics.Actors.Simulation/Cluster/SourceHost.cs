@@ -147,7 +147,7 @@ internal sealed class SourceHost
             Positions = cluster.Store.AllPositions().Where(position => position.Partition == partition).ToList(),
             Log = new LogRange(log.Start(partition), log.End(partition)),
             TopicId = $"life {log.Incarnation(partition)}",
-            Start = process.Settings.Pipeline.Topics[partition.Topic].Start,
+            Start = process.Settings.Pipeline.FindKafkaTopic(partition.Topic)!.Start,
         };
         if (SourceIncarnation.PositionToVerify(facts) is { } read) facts = facts with { Found = log.Digest(partition, read.Next - 1) };
         var state = row ?? new PartitionRow(partition, 1, 0);

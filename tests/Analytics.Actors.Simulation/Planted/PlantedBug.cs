@@ -71,5 +71,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host immediately sends the entries that follow a rejected entry.</summary>
     public bool SendsAfterRefused { get; init; }
 
+    /// <summary>The run uses the telemetry workload instead of the standard workload.</summary>
+    public bool UsesTelemetry { get; init; }
+
     public static PlantedBug None => new("none", "");
 }

@@ -14,7 +14,7 @@ internal static class PlantedBugs
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
         .. CheckpointBugs.All, .. OwnershipBugs.All, .. RecoveryBugs.All, .. OutboxBugs.All, .. MessageBugs.All, .. SourceBugs.All, .. KeyedBugs.All,
-        .. RulesBugs.All, .. CallBugs.All, .. DependencyBugs.All, .. CommandBugs.All, .. ReshardBugs.All, .. EventTimeBugs.All,
+        .. RulesBugs.All, .. CallBugs.All, .. DependencyBugs.All, .. CommandBugs.All, .. ReshardBugs.All, .. EventTimeBugs.All, .. TelemetryBugs.All,
     ];
 
     public static Func<PlantedBug>? Find(string name) => All.FirstOrDefault(make => make().Name == name);

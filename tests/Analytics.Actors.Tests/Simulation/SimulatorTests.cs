@@ -33,6 +33,16 @@ public class SimulatorTests
     }
 
     [Fact]
+    public void A_seed_of_the_telemetry_workload_is_reproducible()
+    {
+        var telemetry = PlantedBug.None with { UsesTelemetry = true };
+        var first = Simulator.Run(2, telemetry, null);
+        first.Findings.ShouldBeEmpty();
+        Simulator.Run(2, telemetry, null, keepsHistory: true).TraceHash.ShouldBe(first.TraceHash);
+        Simulator.Run(2, PlantedBug.None, null).TraceHash.ShouldNotBe(first.TraceHash);
+    }
+
+    [Fact]
     public void A_planted_bug_is_found_and_told_with_whom_it_concerns()
     {
         var found = Enumerable.Range(1, 20).Select(seed => Simulator.Run(seed, PlantedBugs.Find("windows-not-stored")!(), null))

@@ -8,7 +8,8 @@ namespace Analytics.Actors.Core.Windows.Devices;
 /// <summary>Identifies the record that an item of a device came from.</summary>
 internal readonly record struct ItemOrigin(SourcePartition Source, long Offset, int Index, long TimestampMs)
 {
-    public static ItemOrigin Of(HeldItem held) => new(new SourcePartition(held.Source, held.Incarnation, held.Partition), held.Offset, held.Index, held.TimestampMs);
+    public static ItemOrigin Of(HeldItem held) =>
+        new(new SourcePartition(held.Source, held.Incarnation, held.Partition), held.Offset, held.Index, held.TimestampMs);
 
     public HeldItem Hold(string topic, ReadOnlySpan<byte> item, long nowMs) => new()
     {

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
@@ -15,17 +14,19 @@ namespace Analytics.Actors.Core.Windows.Devices;
 /// The entry of one device in a lookup, and the items that wait for it. An item goes to the station that the device belonged to at the timestamp of
 /// its record, or else to the next station that it was assigned to.
 /// </summary>
-/// <remarks>Invariant: every item is forwarded, held or rejected, and only one of these.</remarks>
+/// <remarks>Invariant: every item is forwarded, held or rejected, and only one of these. An assignment without a station is a removal. A removal with an
+/// owner comes from the tombstone of a list, and removes only an entry of that list. It arrives by message, so it can precede or follow any other record
+/// of the list.</remarks>
 /// <seealso cref="LookupItems"/>
 internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context)
 {
-    private const int AssignmentsMax = 16, ListedMax = 100_000;
+    private const int AssignmentsMax = 32, ListedMax = 100_000, HeldBytesMax = 16 * 1024 * 1024;
 
     // A table changes only with the pipeline, which does not wake passivated devices.
     private const long TableCheckMs = 30_000;
 
     private LookupState state = new();
-    private long checkedMs;
+    private long checkedMs, heldBytes;
 
     public override bool IsEmpty => state.Assignments.Count + state.Held.Count + state.Routes.Count + state.Listed.Count == 0;
     public override long SizeBytes => state.CalculateSize();
@@ -41,12 +42,16 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     public string? StationAt(string device, long timestampMs)
     {
         if (Lookup.Entries is { } table) return table.GetValueOrDefault(device);
-        var assignments = state.Assignments;
-        var index = assignments.Count - 1;
-        while (index > 0 && assignments[index].FromMs > timestampMs) index--;
-        for (index = Math.Max(index, 0); index < assignments.Count; index++)
-            if (assignments[index].Station.Length > 0) return assignments[index].Station;
-        return null;
+        AssignmentState? entry = null;
+        for (var index = 0; index < state.Assignments.Count; index++)
+        {
+            var next = state.Assignments[index];
+            if (next.FromMs > timestampMs && entry is not null) break;
+            if (next.Station.Length > 0) entry = next;
+            else if (next.Owner.Length == 0 || next.Owner == entry?.Owner) entry = null;
+        }
+
+        return entry?.Station;
     }
 
     /// <summary>Forwards an item of a declaration to the device's station, or holds it.</summary>
@@ -61,9 +66,11 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         }
 
         state.Held.Add(origin.Hold(topic.Name, item, nowMs));
+        heldBytes += item.Length;
         Context.Times.Warn().Held++;
         IsDirty = true;
         while (state.Held.Count > Lookup.HoldItems) RejectOldest($"More than {Lookup.HoldItems} items were waiting for it", output);
+        while (heldBytes > HeldBytesMax) RejectOldest($"More than {HeldBytesMax} bytes were waiting for it", output);
     }
 
     public override bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
@@ -71,7 +78,8 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         var entry = LookupItems.Read(item);
         if (entry.Listed.Count > 0) List(entry.Listed);
         else if (item.IsEmpty) RemoveAll(origin, output);
-        else if (!entry.IsConditional || state.Assignments.LastOrDefault()?.Owner == entry.Owner) Assign(entry.Station, entry.Owner, origin.TimestampMs);
+        else if (entry.IsConditional) Assign("", entry.Owner, origin.TimestampMs);
+        else Assign(entry.Station, entry.Station.Length > 0 ? entry.Owner : "", StartOf(entry.Owner, origin, output.Device));
         Release(output);
         return true;
     }
@@ -84,7 +92,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
             RejectOldest($"The item waited for {DurationText.Of(Lookup.HoldMs)}", output);
     }
 
-    internal void Restore(LookupState stored) => state = stored;
+    internal void Restore(LookupState stored) => (state, heldBytes) = (stored, stored.Held.Sum(held => (long)held.Item.Length));
 
     internal override void LimitTimers(long nowMs)
     {
@@ -94,15 +102,28 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Lookup = state }.ToByteArray());
 
+    // Records with the same key are in order, even if the clock of their producer goes back. A replayed dead letter keeps its place in the history.
+    private long StartOf(string key, in ItemOrigin origin, string device)
+    {
+        if (key.Length == 0 || origin.Source.Topic != Topic.SourceName) return origin.TimestampMs;
+        var previous = state.Assignments.LastOrDefault(known => known.Station.Length > 0 ? known.Owner == key : known.Owner.Length == 0 && key == device);
+        return Math.Max(origin.TimestampMs, previous?.FromMs ?? long.MinValue);
+    }
+
     private void Assign(string station, string owner, long fromMs)
     {
         var assignments = state.Assignments;
+        // The tombstone of a list precedes entries with the same timestamp, because producers delete and re-create a record in quick succession.
+        var latestBeforeMs = station.Length == 0 && owner.Length > 0 ? fromMs - 1 : fromMs;
         var index = assignments.Count;
-        while (index > 0 && assignments[index - 1].FromMs > fromMs) index--;
-        if (index == 0 ? station.Length == 0 && assignments.Count == 0 : assignments[index - 1].Station == station && assignments[index - 1].Owner == owner) return;
+        while (index > 0 && assignments[index - 1].FromMs > latestBeforeMs) index--;
+        // Of a run of equal entries, the first and the last are kept. A removal that is still in flight may belong between them.
+        if (index >= 2 && IsEqual(assignments[index - 1]) && IsEqual(assignments[index - 2])) assignments.RemoveAt(--index);
         assignments.Insert(index, new AssignmentState { FromMs = fromMs, Station = station, Owner = owner });
         if (assignments.Count > AssignmentsMax) assignments.RemoveAt(0);
         IsDirty = true;
+
+        bool IsEqual(AssignmentState known) => known.Station == station && known.Owner == owner;
     }
 
     private void List(IReadOnlyList<string> devices)
@@ -117,7 +138,9 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     // A tombstone names only its key, which is either a device or the owner of a list of devices.
     private void RemoveAll(in ItemOrigin origin, IDeviceOutput output)
     {
-        Assign("", "", origin.TimestampMs);
+        // The id of a list can equal the id of a device that another list has assigned.
+        if (state.Listed.Count == 0 || state.Assignments.LastOrDefault(known => known.Station.Length > 0)?.Owner == output.Device)
+            Assign("", "", StartOf(output.Device, origin, output.Device));
         foreach (var device in state.Listed) output.Forward(device, Topic, LookupItems.Removal(output.Device), origin);
         IsDirty |= state.Listed.Count > 0;
         state.Listed.Clear();
@@ -137,6 +160,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         }
 
         IsDirty |= state.Held.Count < waiting.Count;
+        heldBytes = state.Held.Sum(held => (long)held.Item.Length);
     }
 
     private void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output)
@@ -149,6 +173,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     {
         var held = state.Held[0];
         state.Held.RemoveAt(0);
+        heldBytes -= held.Item.Length;
         IsDirty = true;
         var detail = $"Lookup \"{Lookup.Name}\" has no entry for device \"{output.Device}\". {why}. Add the entry, then replay this dead letter.";
         output.Reject(held.Topic, new Rejection("unknown-device", detail), held.Item.Memory, ItemOrigin.Of(held));

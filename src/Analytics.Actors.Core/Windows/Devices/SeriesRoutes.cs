@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -42,7 +43,7 @@ internal static class SeriesRoutes
         }
         else
         {
-            if (route.Steps.Count == 0 || route.Steps[^1].Station != station) HandOver(route, station, topic, origin, output);
+            if (route.Steps.Count == 0 || route.Steps[^1].Station != station) HandOver(routes, route, station, topic, origin, output);
             output.Forward(station, topic, item, origin);
         }
 
@@ -50,29 +51,71 @@ internal static class SeriesRoutes
         var hasCounter = false;
         for (var column = 0; column < layout.Columns.Length; column++)
             hasCounter |= layout.Columns[column].Kind == SeriesKind.Counter && found[layout.ColumnSlots[column]].HasValue;
-        if (route.HasCounter && !hasCounter) return true;
+        if (route.HasCounter && !hasCounter)
+        {
+            if (layout.HasState) NoteState(RouteOf(routes, topic.Name, StateKeyOf(route)), item, origin.TimestampMs, timeMs);
+            return true;
+        }
+
         (route.NewestItem, route.NewestTimestampMs, route.HasCounter) = (ByteString.CopyFrom(item), origin.TimestampMs, hasCounter);
         route.Steps[^1].UntilMs = timeMs;
         return true;
     }
 
-    private static void HandOver(SeriesRouteState route, string station, TopicConfiguration topic, in ItemOrigin origin, IDeviceOutput output)
+    private static void HandOver(
+        IList<SeriesRouteState> routes, SeriesRouteState route, string station, TopicConfiguration topic, in ItemOrigin origin, IDeviceOutput output)
     {
-        var before = route.Steps.LastOrDefault();
-        if (before is not null)
+        var untilMs = 0L;
+        if (route.Steps is [.., var before])
         {
-            var newest = origin with { TimestampMs = route.NewestTimestampMs };
-            output.Forward(before.Station, topic, DeviceWindow.WithField(End, route.NewestItem.Span), newest);
-            output.Forward(station, topic, DeviceWindow.WithField(Begin, route.NewestItem.Span), newest);
+            untilMs = before.UntilMs;
+            var state = Find(routes, route.Topic, StateKeyOf(route)) is { } later && later.Steps[0].UntilMs > untilMs ? later : null;
+            Repeat(route, End, before.Station, topic, origin, output);
+            Repeat(state, End, before.Station, topic, origin, output);
+            // A device may return before it has sent another reading. The series must then begin after the end that this station already has.
+            if (route.Steps.Any(step => step.Station == station && step.UntilMs == before.UntilMs)) MoveNewest(route, SampleLayout.For(topic), ++untilMs);
+            Repeat(route, Begin, station, topic, origin, output);
+            Repeat(state, Begin, station, topic, origin, output);
         }
 
-        route.Steps.Add(new RouteStepState { Station = station, UntilMs = before?.UntilMs ?? 0 });
+        route.Steps.Add(new RouteStepState { Station = station, UntilMs = untilMs });
         if (route.Steps.Count > StepsMax) route.Steps.RemoveAt(0);
     }
 
+    private static void Repeat(SeriesRouteState? route, byte[] marker, string station, TopicConfiguration topic, in ItemOrigin origin, IDeviceOutput output)
+    {
+        if (route is null) return;
+        output.Forward(station, topic, DeviceWindow.WithField(marker, route.NewestItem.Span), origin with { TimestampMs = route.NewestTimestampMs });
+    }
+
+    private static void MoveNewest(SeriesRouteState route, SampleLayout layout, long timeMs)
+    {
+        var item = route.NewestItem.Span;
+        var found = new JsonSlice[layout.Locator.SlotCount];
+        layout.Locator.TryLocate(item, found);
+        route.NewestTimestampMs++;
+        if (layout.TimeSlot < 0 || found[layout.TimeSlot] is not { HasValue: true } time) return;
+        var text = Encoding.UTF8.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture));
+        route.NewestItem = ByteString.CopyFrom([.. item[..time.Start], .. text, .. item[(time.Start + time.Of(item).Length)..]]);
+    }
+
+    // A state that follows the newest counter reading would hold at the old station for ever. Its item is kept in a second route, with its time.
+    private static void NoteState(SeriesRouteState state, ReadOnlySpan<byte> item, long timestampMs, long timeMs)
+    {
+        if (state.Steps.Count == 0) state.Steps.Add(new RouteStepState { UntilMs = timeMs });
+        if (timeMs < state.Steps[0].UntilMs) return;
+        (state.NewestItem, state.NewestTimestampMs, state.Steps[0].UntilMs) = (ByteString.CopyFrom(item), timestampMs, timeMs);
+    }
+
+    // Every other key is empty or ends with a slash.
+    private static byte[] StateKeyOf(SeriesRouteState route) => [.. route.Key.Span, (byte)'#'];
+
+    private static SeriesRouteState? Find(IList<SeriesRouteState> routes, string topic, byte[] key) =>
+        routes.FirstOrDefault(route => route.Topic == topic && route.Key.Span.SequenceEqual(key));
+
     private static SeriesRouteState RouteOf(IList<SeriesRouteState> routes, string topic, byte[] key)
     {
-        if (routes.FirstOrDefault(route => route.Topic == topic && route.Key.Span.SequenceEqual(key)) is { } known) return known;
+        if (Find(routes, topic, key) is { } known) return known;
         if (routes.Count == RoutesMax) routes.RemoveAt(0);
         routes.Add(new SeriesRouteState { Topic = topic, Key = UnsafeByteOperations.UnsafeWrap(key) });
         return routes[^1];

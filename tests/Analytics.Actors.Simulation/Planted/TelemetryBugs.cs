@@ -1,0 +1,89 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Windows.Samples;
+using Google.Protobuf;
+using static Analytics.Actors.Simulation.PlantedBugs;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Planted bugs that break the invariants of sampled grids, lookups and OCPP chargers. They run with the telemetry workload.</summary>
+internal static class TelemetryBugs
+{
+    private const string Lateness = "\"lateness\": \"5m\"";
+
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesTelemetry = true }))];
+
+    private static IEnumerable<Func<PlantedBug>> Bugs =>
+    [
+        InPipeline("late-samples-rejected", "samples: their order does not matter", Lateness, "\"lateness\": \"1s\""),
+        InPipeline("repeated-samples-counted", "samples: repeats do not matter", Lateness, Lateness + ", \"id\": \"copy\""),
+        InPipeline("counter-growth-discarded", "samples: energy is conserved", "\"kind\": \"counter\"", "\"kind\": \"counter\", \"max\": 200"),
+        InPipeline("open-period-in-input", "samples: an input holds closed periods only", Lateness, Lateness + ", \"openPeriod\": true"),
+        InPipeline("call-per-sample", "samples: a module is called once when periods close", Lateness, Lateness + ", \"triggers\": true"),
+        InWindows("closed-period-not-stored", "samples: a period closes once", state => state.Sampled?.ClosedUntilMs -= TelemetryPipeline.PeriodMs),
+        InRows("journal-row-not-stored", "samples: the journal rows hold every sample since the snapshot", EntityKind.Window,
+            row => row.Key.EndsWith("#1", StringComparison.Ordinal) ? null : row),
+        () => new("journal-row-not-loaded", "samples: a station is restored from all journal rows")
+        {
+            OnMessage = (_, message) => [message is StationsLoaded loaded
+                ? loaded with { Rows = [.. loaded.Rows.Where(row => !row.Key.EndsWith("#2", StringComparison.Ordinal))] } : message],
+        },
+        SnapshotPerCheckpoint,
+        InWindows("held-items-not-stored", "lookups: an item waits for its entry on any owner", state => state.Lookup?.Held.Clear()),
+        InWindows("routes-not-stored", "lookups: energy is conserved across a move", state => state.Lookup?.Routes.Clear()),
+        InWindows("transactions-not-stored", "OCPP: a transaction keeps its connector on any owner", state => state.Charger?.Transactions.Clear()),
+        InForwarded("forwarded-item-doubled", "lookups: an item reaches its station once", record => [record, record]),
+        InForwarded("handover-lost", "lookups: the new station continues from the last reading at the old station",
+            record => record.Parts[0].Items[0].ToStringUtf8().Contains("\"begin\"", StringComparison.Ordinal) ? [] : [record]),
+        InForwarded("call-per-window", "sources: a record calls a module once, however many windows it changes", OnePerItem),
+    ];
+
+    private static Func<PlantedBug> InPipeline(string name, string breaks, string piece, string replacement) => () => new PlantedBug(name, breaks)
+    {
+        OnSettings = settings => settings with
+        {
+            Pipeline = TelemetryPipeline.Of(settings.ConfigurationVersion, settings.IsKeyed(TelemetryPipeline.Telemetry), piece, replacement),
+        },
+    };
+
+    // Only the first row of a window is a WindowState.
+    private static Func<PlantedBug> InWindows(string name, string breaks, Action<WindowState> change) =>
+        InRows(name, breaks, EntityKind.Window, row => row.Key[^2] == '#' ? row : row.Edit(WindowState.Parser, change));
+
+    private static Func<PlantedBug> InForwarded(string name, string breaks, Func<RecordParts, IEnumerable<RecordParts>> change) => () => new(name, breaks)
+    {
+        OnMessage = (_, message) =>
+        {
+            if (message is not MessageArrived arrived) return [message];
+            var changed = arrived.Message.Clone();
+            foreach (var told in changed.Told.Where(told => told.Lane.StartsWith(MessageChannel.Events, StringComparison.Ordinal)))
+            {
+                var records = PartsEnvelope.Parser.ParseFrom(told.Value).Records.SelectMany(record => record.FromDevice ? change(record) : [record]);
+                told.Value = new PartsEnvelope { Records = { records } }.ToByteString();
+            }
+
+            return [new MessageArrived(changed)];
+        },
+    };
+
+    private static IEnumerable<RecordParts> OnePerItem(RecordParts record) => record.Parts[0].Items.Select((item, index) =>
+    {
+        var (single, part) = (record.Clone(), record.Parts[0]);
+        single.Parts[0] = new Part { Station = part.Station, Index = part.Index + index, Items = { item }, ItemTopics = { part.ItemTopics[index] } };
+        return single;
+    });
+
+    // Every change of a grid's first row also writes the unchanged snapshot.
+    private static PlantedBug SnapshotPerCheckpoint()
+    {
+        var suffix = $"#{SampleWindow.ExtraRowCount}";
+        var snapshots = new Dictionary<string, EntityState>();
+        return InCheckpoint("snapshot-per-checkpoint", "samples: a checkpoint does not rewrite the window for a sample", checkpoint =>
+        {
+            foreach (var row in checkpoint.Entities.Where(row => row.Key.EndsWith(suffix, StringComparison.Ordinal))) snapshots[row.Key] = row;
+            var again = checkpoint.Entities.Select(row => snapshots.GetValueOrDefault(row.Key + suffix)).OfType<EntityState>();
+            return checkpoint with { Entities = [.. checkpoint.Entities.Union(again)] };
+        })();
+    }
+}

@@ -1,0 +1,74 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Shards;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Runs one seed with the telemetry workload.</summary>
+internal static class TelemetrySimulator
+{
+    public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
+    {
+        var world = new World(seed, keepsHistory);
+        var scenario = Scenario.Draw(world.Random, nodes) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
+        // The checker needs every record and the result of every call, so the faults that may discard them are left out.
+        var faults = Faults.Draw(world.Random) with
+        {
+            TrimEveryMs = 0, RecreateEveryMs = 0, SteerEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallSaysNothing = 0,
+        };
+        var reshards = !faults.RestoresBackup && world.Chance(0.35);
+        var isKeyed = !reshards && world.Chance(0.4);
+        var settings = Simulator.SettingsOf(scenario, TelemetryPipeline.Of(1, isKeyed));
+        var cluster = new Cluster(world, scenario, settings, faults, bug) { Sources = [], PipelineOf = version => TelemetryPipeline.Of(version, isKeyed) };
+        var workload = new TelemetryWorkload(world, cluster.Log, isKeyed ? scenario.Shards : 2, scenario.IsTransactional);
+        cluster.Sources = workload.Sources;
+        return Simulator.Judge(seed, cluster, () =>
+        {
+            cluster.Start();
+            new Disturbances(cluster).Start(Simulator.FaultPhaseMs);
+            if (reshards) world.After(world.Between(3_000, Simulator.FaultPhaseMs - 4_000), cluster.Reshard);
+            workload.Plan();
+            world.Run(World.StartMs + Simulator.FaultPhaseMs);
+            cluster.Heal();
+            if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster);
+            VerifyStationCount(cluster);
+            workload.Finish();
+            if (!Simulator.RunUntilIdle(world, cluster)) return false;
+            cluster.Checkers.VerifyDelivery();
+            new TelemetryChecker(cluster, workload, cluster.Checkers.Report).Verify();
+            return true;
+        });
+    }
+
+    // Runs until every record has reached its station or has become a dead letter.
+    private static bool RunUntilApplied(World world, Cluster cluster)
+    {
+        for (var limitMs = world.NowMs + Simulator.HealingLimitMs; world.NowMs < limitMs; world.Run(world.NowMs + 250))
+        {
+            var shards = cluster.Alive.SelectMany(process => process.Core.Running).ToList();
+            if (shards.Count == cluster.Settings.ShardCount && shards.TrueForAll(shard => IsSettled(cluster, shard)) && !cluster.PendingWork.Any()
+                && !WindowRows(cluster).Any(row => IsDeviceRow(row) && WindowState.Parser.ParseFrom(row.State).Lookup is { Held.Count: > 0 }))
+                return true;
+        }
+
+        return false;
+    }
+
+    private static bool IsSettled(Cluster cluster, Shard shard) =>
+        shard.Epoch == cluster.Store.EpochOf(shard.Id) && !shard.IsDirty && !shard.IsCommitting && !shard.Outputs.IsWaiting
+        && shard.Outputs.Outbox.UnacknowledgedCount == 0;
+
+    private static void VerifyStationCount(Cluster cluster)
+    {
+        var stored = WindowRows(cluster).Where(row => !IsDeviceRow(row)).Select(row => StationRows.StationOf(row.Key)).Distinct().Count();
+        var counted = cluster.Alive.SelectMany(process => process.Core.Running).Sum(shard => shard.StationCount);
+        if (counted != stored) cluster.Checkers.Report(new Finding($"the shards count {counted} stations, and the store has windows of {stored}"));
+    }
+
+    private static bool IsDeviceRow(EntityState row) =>
+        row.Key.EndsWith("#lookup", StringComparison.Ordinal) || row.Key.EndsWith("#ocpp", StringComparison.Ordinal);
+
+    private static IEnumerable<EntityState> WindowRows(Cluster cluster) =>
+        cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Checkpoint.Entities).Where(row => row.Kind == EntityKind.Window)
+            .GroupBy(row => row.Key).Select(versions => versions.Last()).Where(row => row.State is not null);
+}
