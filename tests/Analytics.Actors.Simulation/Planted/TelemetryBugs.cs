@@ -10,7 +10,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Planted bugs that break the invariants of sampled grids, lookups and OCPP chargers. They run with the telemetry workload.</summary>
 internal static class TelemetryBugs
 {
-    private const string Lateness = "\"lateness\": \"5m\"";
+    private const string Lateness = "\"lateness\": \"5min\"";
 
     public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesTelemetry = true }))];
 

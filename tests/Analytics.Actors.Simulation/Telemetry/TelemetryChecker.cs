@@ -27,7 +27,10 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
 
     public void Verify()
     {
-        foreach (var letter in DeadLetters.Where(letter => letter.Reason.Code is not ("unknown-device" or "output-refused")))
+        // A shard may already run a version without the declaration NOTES when it reads a record of the version before.
+        foreach (var letter in DeadLetters.Where(letter =>
+            (letter.Reason.Code, letter.Source.Topic) is not (("unknown-device", SiteGrid or Tickets or Receipts) or ("unknown-topic", "NOTES")
+                or ("output-refused", _))))
             report(new Finding($"{letter.Source} offset {letter.Offset} is an unexpected dead letter: {letter.Reason}", letter.Station));
         VerifyClosedPeriods();
         VerifyCallsPerPeriod();
@@ -94,7 +97,8 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
 
     private void VerifyStationGrids()
     {
-        foreach (var gun in workload.StationSamples.Select(sent => sent.Sample).Where(sample => sample.TimeMs < LastMs).GroupBy(sample => (sample.Owner, sample.Gun)))
+        var measured = workload.StationSamples.Select(sent => sent.Sample).Where(sample => sample.TimeMs < LastMs);
+        foreach (var gun in measured.GroupBy(sample => (sample.Owner, sample.Gun)))
         {
             var last = LastCallsOf("grid").FindAll(call => call.Station == gun.Key.Owner);
             var samples = CompareSeries(last, gun);

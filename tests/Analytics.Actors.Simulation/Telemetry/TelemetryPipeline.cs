@@ -21,8 +21,8 @@ internal static class TelemetryPipeline
           "topics": {
             EXTRA
             "GRID": {
-              "source": "telemetry", "keyed": KEYED, "start": "earliest", "transform": "value.kind == 'meter' && value", "lateness": "5m",
-              "time": "t", "period": "1m", "window": 32, "fill": "missing",
+              "source": "telemetry", "keyed": KEYED, "start": "earliest", "transform": "value.kind == 'meter' && value", "lateness": "5min",
+              "time": "t", "period": "1min", "window": 32, "fill": "missing",
               "shape": { "kind": "grid", "times": "sendTime", "keys": "gunNo", "series": [
                 { "from": "kwh", "as": "energy", "kind": "counter" },
                 { "from": "kw", "as": "mean", "kind": "gauge", "maxGap": "90s" },
@@ -32,7 +32,7 @@ internal static class TelemetryPipeline
             "ALARMS": { "source": "telemetry", "transform": "value.kind == 'event' && {stationId: key, alarm: value.name}", "fields": ["alarm"] },
             "SITE-GRID": {
               "source": "telemetry", "transform": "value.kind == 'device' && value", "station": { "lookup": "devices", "by": "gunNo" },
-              "time": "t", "period": "1m", "window": 32, "fill": "missing",
+              "time": "t", "period": "1min", "window": 32, "fill": "missing",
               "shape": { "kind": "grid", "times": "sendTime", "keys": "gunNo", "series": [
                 { "from": "kwh", "as": "energy", "kind": "counter" },
                 { "from": "cost", "kind": "delta", "until": "until" },
@@ -41,8 +41,8 @@ internal static class TelemetryPipeline
               "station": { "lookup": "devices", "by": "device" } },
             "RECEIPTS": { "source": "telemetry", "transform": "value.kind == 'ticket' && {device: key, receipt: value.name}", "fields": ["receipt"],
               "station": { "lookup": "devices", "by": "device" } },
-            "POWER": { "source": "frames", "keyed": KEYED, "start": "earliest", "ocpp": "power", "period": "1m", "window": 32, "fill": "missing" },
-            "SITE-POWER": { "source": "frames", "ocpp": "power", "period": "1m", "window": 32, "fill": "missing",
+            "POWER": { "source": "frames", "keyed": KEYED, "start": "earliest", "ocpp": "power", "period": "1min", "window": 32, "fill": "missing" },
+            "SITE-POWER": { "source": "frames", "ocpp": "power", "period": "1min", "window": 32, "fill": "missing",
               "station": { "lookup": "chargers", "by": "charger" } }
           },
           "modules": {
@@ -58,7 +58,8 @@ internal static class TelemetryPipeline
 
     // No call may fail and no batch may time out, because the checkers read the inputs from the uploads.
     private const string Module = """
-        "requires": "any", "coalesce": "every", "retries": 10, "callTimeout": "5m", "batch": { "kind": "record", "deadline": "10m", "retention": "1s" }
+        "requires": "any", "coalesce": "every", "retries": 10, "callTimeout": "5min",
+        "batch": { "kind": "record", "deadline": "10min", "retention": "1s" }
         """;
 
     // Every second version has another reader in front of the others, which changes the indexes of their items.

@@ -75,7 +75,8 @@ internal sealed class TelemetryWorkload(World world, SimulatedLog log, int parti
             At(world.Between(0, SpanMs), ms => Append(Telemetry, device, new { kind = "ticket", name = ticket }, ms));
         }
 
-        foreach (var site in Sites) At(0, ms => Append(Registry, "K" + site, new { site, devices = new[] { "K" + site }, chargers = new[] { "K" + site } }, ms));
+        foreach (var site in Sites)
+            At(0, ms => Append(Registry, "K" + site, new { site, devices = new[] { "K" + site }, chargers = new[] { "K" + site } }, ms));
     }
 
     /// <summary>Sends every station a sample just after <see cref="LastMs"/>. Its last call then shows all earlier samples.</summary>

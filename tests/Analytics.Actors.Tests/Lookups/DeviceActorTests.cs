@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Lookups;
 /// <summary>Tests devices as actors: delivery between shards, crashes, resharding, and the difference between a device and a station.</summary>
 public class DeviceActorTests
 {
-    private const string Periodic = """ "periodic": { "topics": ["TICKETS"], "trigger": { "interval": "1m" }, "batch": "none" }, """;
+    private const string Periodic = """ "periodic": { "topics": ["TICKETS"], "trigger": { "interval": "1min" }, "batch": "none" }, """;
 
     [Theory]
     [InlineData(0)]
@@ -35,7 +35,7 @@ public class DeviceActorTests
     [Fact]
     public void A_record_that_changes_two_windows_through_a_device_calls_a_module_once()
     {
-        var rig = new LookupRig(Pipeline(
+        var rig = new LookupRig(PipelineWith(
             topics: """ "COPIES": { "source": "TICKETS", "station": { "lookup": "sites", "by": "device" }, "fields": ["device"] }, """,
             modules: """ "both": { "topics": ["TICKETS", "COPIES"], "requires": "any", "coalesce": "every" }, """));
         rig.Ticket(1, "D", "held");
@@ -70,7 +70,7 @@ public class DeviceActorTests
     [Fact]
     public void Intervals_and_global_records_call_modules_for_stations_only()
     {
-        var rig = new LookupRig(Pipeline(
+        var rig = new LookupRig(PipelineWith(
             topics: """ "PRICES": { "scope": "global", "triggers": true, "fields": ["price"] }, """,
             modules: Periodic + """ "priced": { "topics": ["PRICES"], "batch": "none" }, """));
         rig.Assign(0, "list", "A", "D");
@@ -87,9 +87,9 @@ public class DeviceActorTests
     [Fact]
     public void A_device_whose_only_state_is_a_timer_does_not_become_a_station()
     {
-        var rig = new LookupRig(Pipeline(""" "entries": { "other": "A" } """, modules: Periodic));
+        var rig = new LookupRig(PipelineWith(""" "entries": { "other": "A" } """, modules: Periodic));
         rig.Ticket(1, "D", "a");
-        rig.Node.Restart(PipelineFiles.Valid(Pipeline(""" "entries": { "D": "A" } """, modules: Periodic)));
+        rig.Node.Restart(PipelineFiles.Valid(PipelineWith(""" "entries": { "D": "A" } """, modules: Periodic)));
         rig.Ticket(2, "D", "b");
         rig.Node.Restart();
         rig.Node.Advance(120_000);
@@ -103,7 +103,7 @@ public class DeviceActorTests
     [InlineData(Periodic)]
     public void A_site_whose_data_has_expired_is_not_counted_although_it_keeps_its_list_of_devices(string modules)
     {
-        var rig = new LookupRig(Pipeline(topics: """ "NOTES": { "fields": ["note"], "ttl": "10m" }, """, modules: modules));
+        var rig = new LookupRig(PipelineWith(topics: """ "NOTES": { "fields": ["note"], "ttl": "10min" }, """, modules: modules));
         rig.Assign(0, "A", "A", "D");
         for (var round = 0; round < 2; round++)
         {

@@ -78,7 +78,7 @@ public class DeviceMoveTests
     [Fact]
     public void The_guns_of_a_site_are_named_after_their_chargers_and_keep_their_energy_across_a_move()
     {
-        var ocpp = new LookupRig(Pipeline(
+        var ocpp = new LookupRig(PipelineWith(
             topics: """ "POWER": { "source": "frames", "ocpp": "power", "window": 2, "station": { "lookup": "sites", "by": "charger" } }, """,
             modules: """ "power": { "topics": ["POWER"] }, """));
         void Register(int minute, string charger, int connectorId, string wh)

@@ -101,7 +101,7 @@ public class LookupEntryTests
     [Fact]
     public void Items_beyond_the_hold_count_and_time_become_dead_letters_that_can_be_replayed()
     {
-        var rig = new LookupRig(Pipeline(FromTopic + """, "hold": "10m", "holdItems": 2"""));
+        var rig = new LookupRig(PipelineWith(FromTopic + """, "hold": "10min", "holdItems": 2"""));
         foreach (var ticket in (string[])["a", "b", "c"]) rig.Ticket(1, "D", ticket);
         rig.Node.DeadLetterReasons.ShouldBe(["unknown-device"]);
         rig.Node.Advance(9 * 60_000);
@@ -130,12 +130,12 @@ public class LookupEntryTests
     [Fact]
     public void A_new_pipeline_version_changes_inline_entries_and_releases_held_items()
     {
-        var rig = new LookupRig(Pipeline(""" "entries": { "D": "A" } """));
+        var rig = new LookupRig(PipelineWith(""" "entries": { "D": "A" } """));
         rig.Ticket(1, "D", "a");
         rig.Ticket(1, "E", "held");
         rig.Reading(0, "D", 100);
         rig.Reading(60, "D", 110);
-        rig.Node.Restart(PipelineFiles.Valid(Pipeline(""" "entries": { "D": "B", "E": "B", "clock-A": "A", "clock-B": "B" } """)));
+        rig.Node.Restart(PipelineFiles.Valid(PipelineWith(""" "entries": { "D": "B", "E": "B", "clock-A": "A", "clock-B": "B" } """)));
         rig.Ticket(61, "D", "b");
         rig.Reading(120, "D", 130);
         rig.Node.Advance(30_000);

@@ -17,7 +17,7 @@ internal sealed class LookupRig(string? pipeline = null, CoreNodeOptions? option
 
     private const long FirstMs = (CoreNode.StartMs / 3_600_000 - 24) * 3_600_000;
 
-    public CoreNode Node { get; } = new(pipeline ?? Pipeline(), options ?? new CoreNodeOptions { Shards = 3 });
+    public CoreNode Node { get; } = new(pipeline ?? PipelineWith(), options ?? new CoreNodeOptions { Shards = 3 });
 
     /// <summary>Each committed call of the module "ticket" as STATION:TICKET.</summary>
     public IEnumerable<string> Tickets => Node.Uploads("ticket").SelectMany(upload => upload["stations"]!.AsArray())
@@ -25,7 +25,7 @@ internal sealed class LookupRig(string? pipeline = null, CoreNodeOptions? option
 
     public long StationCount => Node.Core.Running.Sum(shard => shard.StationCount);
 
-    public static string Pipeline(string lookup = FromTopic, string topics = "", string modules = "") => $$"""
+    public static string PipelineWith(string lookup = FromTopic, string topics = "", string modules = "") => $$"""
         { "timeZone": "Z", "lookups": { "sites": { {{lookup}} } },
           "topics": { {{topics}}
             "TICKETS": { "station": { "lookup": "sites", "by": "device" }, "fields": ["ticket"] },
