@@ -56,7 +56,7 @@ internal static class TelemetrySimulator
 
     private static bool IsSettled(Cluster cluster, Shard shard) =>
         shard.Epoch == cluster.Store.EpochOf(shard.Id) && !shard.IsDirty && !shard.IsCommitting && !shard.Outputs.IsWaiting
-        && shard.Outputs.Outbox.UnacknowledgedCount == 0;
+        && shard.Outputs.Outbox.Count == 0;
 
     private static void VerifyStationCount(Cluster cluster)
     {

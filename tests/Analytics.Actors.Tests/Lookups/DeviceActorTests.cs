@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Lookups;
 /// <summary>Tests devices as actors: delivery between shards, crashes, resharding, and the difference between a device and a station.</summary>
 public class DeviceActorTests
 {
-    private const string Periodic = """ "periodic": { "topics": ["TICKETS"], "trigger": { "interval": "1min" }, "batch": "none" }, """;
+    private const string Periodic = """ "periodic": { "topics": ["TICKETS"], "trigger": { "interval": "70s" }, "batch": "none" }, """;
 
     [Theory]
     [InlineData(0)]
@@ -78,7 +78,7 @@ public class DeviceActorTests
         rig.Ticket(1, "unknown", "b");
         rig.Node.Restart();
         rig.Produce("PRICES", 2, "all", new { price = 1 });
-        rig.Node.Advance(61_000);
+        rig.Node.Advance(71_000);
         rig.Node.Calls.Select(call => $"{call.Module} {call.Station}").Distinct().ShouldBe(["ticket A", "priced A", "periodic A"]);
         rig.Node.Events.OfType<StationAppeared>().Select(appeared => appeared.Station).ShouldBe(["A"]);
         rig.StationCount.ShouldBe(1);

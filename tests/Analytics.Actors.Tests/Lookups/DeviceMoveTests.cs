@@ -52,6 +52,18 @@ public class DeviceMoveTests
     }
 
     [Fact]
+    public void A_repeat_of_the_last_sample_before_a_move_does_not_revive_its_state_at_the_old_station()
+    {
+        rig.Assign(0, "E", "A", "E");
+        rig.Status(60, "E", "Charging");
+        rig.Assign(61, "E", "B", "E");
+        rig.Status(120, "E", "Available");
+        rig.Status(60, "E", "Charging");
+        rig.Hours("A", "E", "status").Sum().ShouldBe(0);
+        rig.Hours("B", "E", "status").ShouldBe([0, 1, 0, 0, 0, 0]);
+    }
+
+    [Fact]
     public void A_state_ends_at_the_old_station()
     {
         rig.Assign(0, "E", "A", "E");
@@ -98,8 +110,8 @@ public class DeviceMoveTests
 
         JsonObject InputOf(string site) => ocpp.Node.Calls.Last(call => call.Module == "power" && call.Station == site).Input;
         InputOf("A")["gunNo"]!.ToJsonString().ShouldBe("""["C1/1","C2/2"]""");
-        InputOf("A")["outputPowerPerGunAvg"]!.AsArray().SelectMany(row => row!.AsArray()).Select(kw => (double)kw!).ShouldBe([10, 4, 0, 4]);
-        InputOf("B")["outputPowerPerGunAvg"]!.AsArray().Select(row => (double)row![0]!).ShouldBe([0, 20]);
+        InputOf("A")["outputPowerPerGunAvg"]!.AsArray().SelectMany(row => row!.AsArray()).Select(kw => (double?)kw ?? 0).ShouldBe([10, 4, 0, 4]);
+        InputOf("B")["outputPowerPerGunAvg"]!.AsArray().Select(row => (double?)row![0] ?? 0).ShouldBe([0, 20]);
         ocpp.StationCount.ShouldBe(2);
     }
 }
