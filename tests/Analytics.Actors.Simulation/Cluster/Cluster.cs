@@ -44,7 +44,10 @@ internal sealed partial class Cluster
 
     /// <summary>What a node runs with this version of the configuration.</summary>
     public ShardSettings SettingsOf(long version) =>
-        Bug.OnSettings(Settings with { Pipeline = PipelineOf?.Invoke(version) ?? Workload.Version(Settings.Pipeline, version), ConfigurationVersion = version });
+        Bug.OnSettings(Settings with
+        {
+            Pipeline = PipelineOf?.Invoke(version) ?? Workload.Version(Settings.Pipeline, version), ConfigurationVersion = version,
+        });
 
     /// <summary>Returns the pipeline of a version. If null, the versions are those of the standard workload.</summary>
     public Func<long, PipelineConfiguration>? PipelineOf { get; init; }
