@@ -12,7 +12,16 @@ internal sealed class Declaration(string topic)
     private readonly List<string> remarks = [];
     private readonly List<(string Key, string Json, string Why)> keys = [];
 
-    /// <summary>What there is to know of the whole topic.</summary>
+    /// <summary>The name that modules use; null until it is chosen. If it differs from the topic's name, the declaration gets a <c>source</c>.</summary>
+    public string? Name { get; set; }
+
+    /// <summary>A word for the content, from which a name is built if the preferred name is taken.</summary>
+    public string Purpose { get; init; } = "data";
+
+    /// <summary>If several declarations prefer the same name, the one with the lowest number gets it.</summary>
+    public int Priority { get; set; }
+
+    /// <summary>Adds a comment above the declaration.</summary>
     public void Remark(string what) => remarks.Add(what);
 
     /// <param name="json">The value as it is written, perhaps over several lines.</param>
@@ -30,7 +39,8 @@ internal sealed class Declaration(string topic)
     {
         var text = new StringBuilder();
         foreach (var remark in remarks) Line(0, $"// {Plain(remark)}");
-        Line(0, $"{Text(topic)}: {{");
+        Line(0, $"{Text(Name ?? topic)}: {{");
+        if (Name is not null && Name != topic) Line(2, $"\"source\": {Text(topic)},");
         for (var at = 0; at < keys.Count; at++)
         {
             var (key, json, why) = keys[at];

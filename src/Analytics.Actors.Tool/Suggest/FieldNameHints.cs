@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Analytics.Actors.Tool.Suggest;
 
@@ -6,7 +7,7 @@ namespace Analytics.Actors.Tool.Suggest;
 /// Guesses the meaning of a field from its name, using the vocabulary of stations, chargers and meters. Value ranges and counts are stronger evidence
 /// than names.
 /// </summary>
-internal static class FieldNameHints
+internal static partial class FieldNameHints
 {
     private const string Serial = "serial";
 
@@ -22,7 +23,7 @@ internal static class FieldNameHints
     private static readonly string[] Ids = ["id", "ids", "code", "no", "key", "uid", "uuid", "number", "identity", "identifier", "sn", "编号", "编码"];
     private static readonly string[] Starts = ["start", "begin", "began", "from"], Ends = ["end", "stop", "finish", "until", "expire", "valid", "plan", "next"];
     private static readonly string[] EventWords = ["send", "sent", "report", "event", "sample", "sampled", "measured", "collect", "updated", "timestamp", "ts"];
-    private static readonly string[] TimeWords = ["time", "timestamp", "ts", "at", "date", "datetime", "updated", "when", "时间"];
+    private static readonly string[] TimeWords = ["time", "timestamp", "ts", "t", "at", "date", "datetime", "updated", "when", "hour", "epoch", "时间"];
 
     /// <summary>Up to this rank a member may name something else.</summary>
     public const int Unlikely = 50;
@@ -76,8 +77,11 @@ internal static class FieldNameHints
         bool Has(params string[] any) => words.Exists(any.Contains);
         if (words[^1] is "num" or "count") return null;
         if (Has("soc", "soh", "percent", "percentage")) return most <= 1 ? "probably a fraction from 0 to 1" : "%";
-        if (Has("kwh", "wh", "energy", "electricity")) return Has("wh") || most > 10_000_000 ? "probably Wh" : "kWh";
-        if (Has("power", "kw", "watt", "load")) return most > 20_000 ? "probably W, but the shipped modules expect kW" : "probably kW";
+        if (Has("kwh", "wh", "mwh")) return Has("kwh") ? "kWh" : Has("wh") ? "Wh" : "MWh";
+        if (Has("energy", "electricity")) return most > 10_000_000 ? "probably Wh" : "kWh";
+        if (Has("kw")) return "probably kW";
+        if (Has("w", "watt", "watts")) return "W, but the shipped modules expect kW";
+        if (Has("power", "load")) return most > 20_000 ? "probably W, but the shipped modules expect kW" : "probably kW";
         if (Has("voltage", "volt")) return "V";
         if (Has("current", "ampere", "amp")) return most > 5_000 ? "probably mA" : "A";
         if (Has("temperature", "temp")) return most > 200 ? "too large for °C" : "°C";
@@ -86,15 +90,19 @@ internal static class FieldNameHints
 
     public static string Last(string path) => path[(path.LastIndexOf('.') + 1)..];
 
+    /// <summary>Returns the letters and digits of a name in lower case.</summary>
+    public static string Plain(string name) => string.Concat(name.Where(char.IsLetterOrDigit).Select(char.ToLowerInvariant));
+
     private static int Find(string[] nouns, List<string> words)
     {
         var all = string.Concat(words);
         return Array.FindIndex(nouns, noun => noun.Length > 2 || !char.IsAscii(noun[0]) ? all.Contains(noun, StringComparison.Ordinal) : words.Contains(noun));
     }
 
-    // stationId, station_id, StationID and station.id have the same words.
-    private static List<string> Words(string path)
+    /// <summary>Splits a name into lower-case words. stationId, station_id, StationID and station.id have the same words.</summary>
+    public static List<string> Words(string path)
     {
+        path = PrefixedUnit().Replace(path, unit => $"_{unit.Value.ToLowerInvariant()}_");
         List<string> words = [];
         var begin = 0;
         for (var at = 1; at <= path.Length; at++)
@@ -108,4 +116,8 @@ internal static class FieldNameHints
 
         return words.Count == 0 ? [path] : words;
     }
+
+    // The capital W of a unit does not start a word, except after a word that ends in k, as in peakWh.
+    [GeneratedRegex("(?:(?<![Pp]ea|[Ww]ee|[Pp]ac|[Bb]an)kWh?|[KM]Wh)(?![a-z])")]
+    private static partial Regex PrefixedUnit();
 }

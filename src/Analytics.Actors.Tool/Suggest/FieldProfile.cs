@@ -72,6 +72,11 @@ internal sealed class FieldProfile(string path)
         return !EventTime.IsNone(json) && EventTime.TryRead(json, out var time) ? time : null;
     }
 
+    /// <summary>True if the value is a time. Digits alone may also be an id or a meter reading, so they need a name that suggests a time.</summary>
+    public static bool IsTime(string name, JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number && TimeOf(value) is not null
+        && ((value.ValueKind == JsonValueKind.String && !value.GetString()!.All(char.IsAsciiDigit)) || FieldNameHints.IsTime(name)
+            || ((ChargingHints.IsStart(name) || ChargingHints.IsStop(name)) && !ChargingHints.IsEnergy(name)));
+
     // Without the type that connectors of databases write around it; and objects in a list, one for each gun, as the lists that a grid reads them for.
     private static JsonElement Plain(JsonElement value)
     {
@@ -128,13 +133,13 @@ internal sealed class FieldProfile(string path)
                     AddToRange(meant);
                 }
 
-                if (TimeOf(value) is not null && !text.All(char.IsAsciiDigit)) Times++;
+                if (IsTime(path, value)) Times++;
                 break;
             case JsonValueKind.Number:
                 Numbers++;
                 if (distinct.Count < DistinctMax) distinct.Add(value.GetRawText());
                 AddToRange(value.GetDouble());
-                if (FieldNameHints.IsTime(path) && TimeOf(value) is not null) Times++;
+                if (IsTime(path, value)) Times++;
                 break;
             case JsonValueKind.Array:
                 Lists++;

@@ -49,7 +49,7 @@ internal static class RowTimes
     /// <param name="usual">The pipeline's clock, which is taken where it fits; else UTC where that does.</param>
     public static LocalClock? Zone(IReadOnlyCollection<long> aheads, long periodMs, LocalClock usual, long atMs)
     {
-        if (aheads.Count < RecordsMin) return usual;
+        if (aheads.Count < RecordsMin) return aheads.Count > 2 && aheads.All(ahead => Math.Abs(ahead) < MinuteMs) ? LocalClock.Utc : usual;
         // A few may have a wrong clock.
         var newest = aheads.Order().ElementAt(aheads.Count * 95 / 100);
         foreach (var likely in new[] { usual, LocalClock.Utc })

@@ -1,7 +1,10 @@
+using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Lenient;
+using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.Suggest;
@@ -38,7 +41,18 @@ internal sealed class Sample
         if (wrapped.Count * 5 > Records.Count) Unwrap = wrapped.MaxBy(layers => layers.Count)!;
     }
 
+    private Sample(IReadOnlyList<Wrapping> unwrap) => Unwrap = unwrap;
+
     public List<RecordedLine> Records { get; } = [];
+
+    /// <summary>The document <c>{key, headers, value}</c> that a transform reads, for each record.</summary>
+    public IReadOnlyList<JsonElement> Documents => field ??= [.. Records.Zip(values, DocumentOf)];
+
+    /// <summary>The fields of <see cref="Documents"/>.</summary>
+    public List<DocumentField> Fields => field ??= DocumentField.Of(Documents);
+
+    /// <summary>The values that are objects, and the objects in the values that are lists.</summary>
+    public IEnumerable<SampleItem> Objects => Items(new EnvelopeForm(EnvelopeKind.Object)).Concat(Items(new EnvelopeForm(EnvelopeKind.List)));
 
     /// <summary>There is something to go by.</summary>
     public bool HasObjects => values.Exists(value => value.ValueKind == JsonValueKind.Object
@@ -61,6 +75,48 @@ internal sealed class Sample
 
         items.RemoveAll(item => item.Json.ValueKind != JsonValueKind.Object);
         return items;
+    }
+
+    public void DeclareUnwrap(Declaration declaration)
+    {
+        if (Unwrap.Count > 0) declaration.Set("unwrap", Wrappings.Write(Unwrap), "The layers that wrap the record values.");
+    }
+
+    /// <summary>Returns the sample with the results of the selection's transform as its values.</summary>
+    public Sample Select(Selection selection)
+    {
+        if (selection.Transform is not { } text) return this;
+        var (transform, selected) = (new Transform(text), new Sample(Unwrap));
+        foreach (var (record, document) in Records.Zip(Documents))
+        {
+            var json = JsonMarshal.GetRawUtf8Value(document);
+            try
+            {
+                if (JsonTokens.Parse(json) is not { } input) continue;
+                selected.values.Add(Parse(JsonTokens.Serialize(transform.Evaluate(input, json.Length))));
+                selected.Records.Add(record);
+            }
+            catch (TransformException)
+            {
+                // The trial run reports the record as a dead letter.
+            }
+        }
+
+        return selected;
+    }
+
+    /// <summary>Returns an undefined element if the text is not JSON.</summary>
+    public static JsonElement Parse(string text) => Parse(Encoding.UTF8.GetBytes(text));
+
+    private static JsonElement DocumentOf(RecordedLine record, JsonElement value)
+    {
+        var key = record.Key is null ? null : Encoding.UTF8.GetString(Unwrapping.ValueOfConnect(record.Key).Span);
+        var keyJson = key is null ? "null" : key is ['{' or '[' or '"', ..] && Parse(key).ValueKind != JsonValueKind.Undefined ? key : Declaration.Text(key);
+        var headers = record.Headers.Where(header => header.Value is not null)
+            .Select(header => $"{Declaration.Text(header.Name)}:{Declaration.Text(Encoding.UTF8.GetString(header.Value!))}");
+        var valueJson = value.ValueKind == JsonValueKind.Undefined ? "null" : value.GetRawText();
+        return JsonElement.Parse($"{{\"key\":{keyJson},\"headers\":{{{string.Join(',', headers)}}},\"value\":{valueJson}}}",
+            new JsonDocumentOptions { MaxDepth = RecordSplitter.DepthMax + 1 });
     }
 
     private static (ReadOnlyMemory<byte> Value, List<Wrapping> Layers) Inside(ReadOnlyMemory<byte> value)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
@@ -10,43 +11,78 @@ using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.Suggest;
 
-/// <summary>A suggested topic declaration that has been tested against its sample records.</summary>
-/// <param name="Text">The entry for the pipeline file.</param>
-/// <param name="Inputs">The module inputs of a few stations after the last record.</param>
-internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> Inputs)
+/// <summary>The suggested declarations of a Kafka topic, tested against its sample records.</summary>
+/// <param name="Text">The entries for the pipeline file.</param>
+/// <param name="Names">The names of the declarations.</param>
+/// <param name="Inputs">For each declaration, the module inputs of a few stations after the last record.</param>
+internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, IReadOnlyList<(string Declaration, ModuleInput Input)> Inputs)
 {
     private const int Indent = 4, StationsMax = 3, TriedBytesMax = 4 * 1024 * 1024;
-    private const string Module = "window";
 
-    /// <param name="clock">The pipeline's.</param>
-    public static SuggestedTopic Of(string topic, IReadOnlyList<RecordedLine> records, LocalClock clock)
+    // A grid of samples shows an hour only after the hour has closed.
+    private const long SettleMs = 60_000, PeriodSettleMs = 65 * 60_000;
+
+    /// <param name="clock">The time zone of the pipeline.</param>
+    /// <param name="taken">The names that the pipeline already declares.</param>
+    public static SuggestedTopic Of(string topic, IReadOnlyList<RecordedLine> records, LocalClock clock, IEnumerable<string>? taken = null)
     {
         var sample = new Sample(records);
-        if (!sample.HasObjects) throw new BadArgumentsException($"{topic}: {ExplainNoObjects(sample)}");
-        var declaration = TopicSuggestion.Of(topic, sample, clock);
-        // What counts for all stations calls no module, and has no window of one.
-        var pipeline = Pipeline(declaration.Write(Indent), topic, clock, hasWindows: !declaration.Has("scope"));
-        var last = new LastInputs();
+        var declarations = new SourceSuggestion(topic, sample, clock).Declare(taken ?? []);
+        if (declarations.Count == 0) throw new BadArgumentsException($"{topic}: {ExplainNoObjects(sample)}");
+        // A global declaration triggers no module, and has no window per station.
+        var readers = declarations.Where(declaration => !declaration.Has("scope"))
+            .Select((declaration, index) => new LastInputs($"window{index}", declaration.Name!)).ToList();
+        var pipeline = Pipeline(Write(declarations), readers, clock);
+        var topics = declarations.ConvertAll(declaration => pipeline.Topics[declaration.Name!]);
+        var tried = Newest(topics[0].IsDerived ? WithTimestamps(sample, topics[0].TimeZone ?? clock) : sample.Records, topic);
         using var letters = new DeadLetters();
-        TraceFile.Run(pipeline, new Dictionary<string, IModule> { [Module] = last }, topic, Newest(sample.Records, topic), letters, settleMs: 60_000);
-        declaration.Remark(DescribeUsable(pipeline.Topics[topic], sample, letters.OfRecords));
-        return new SuggestedTopic(declaration.Write(Indent), [.. last.ByStation.Values.Take(StationsMax)]);
+        TraceFile.Run(pipeline, readers.ToDictionary(reader => reader.Name, reader => (IModule)reader), topic, tried, letters,
+            settleMs: topics.Exists(declared => declared.TriggersOnPeriod) ? PeriodSettleMs : SettleMs);
+        foreach (var (declaration, declared) in declarations.Zip(topics))
+        {
+            var rejected = letters.Of(declared.Name);
+            declaration.Remark(declared.IsDerived ? DescribeRejected(tried.Count, rejected) : DescribeUsable(declared, sample, rejected));
+        }
+
+        return new SuggestedTopic(Write(declarations), [.. topics.Select(declared => declared.Name)],
+            [.. readers.SelectMany(reader => reader.ByStation.Values.Take(StationsMax).Select(input => (reader.Declaration, input)))]);
     }
 
-    /// <summary>A pipeline of this one topic, and a module that reads it.</summary>
-    private static PipelineConfiguration Pipeline(string declaration, string topic, LocalClock clock, bool hasWindows)
+    private static string Write(List<Declaration> declarations) => string.Join(",\n", declarations.Select(declaration => declaration.Write(Indent)));
+
+    /// <summary>Builds a pipeline of the declarations, with a module for each of them.</summary>
+    private static PipelineConfiguration Pipeline(string declarations, List<LastInputs> readers, LocalClock clock)
     {
-        var module = hasWindows ? $$""" "{{Module}}": { "topics": [{{Declaration.Text(topic)}}], "batch": "none" } """ : "";
+        var modules = readers.Select(reader => $$""" "{{reader.Name}}": { "topics": [{{Declaration.Text(reader.Declaration)}}], "batch": "none" } """);
         var text = $$"""
             { "topics": {
-            {{declaration}} },
-              "modules": { {{module}} } }
+            {{declarations}} },
+              "modules": { {{string.Join(',', modules)}} } }
             """;
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the suggested topic");
         return reading.Configuration is { } pipeline
             ? pipeline with { TimeZone = clock }
-            : throw new InvalidOperationException($"{string.Join('\n', reading.Problems)}\n{declaration}");
+            : throw new BadArgumentsException(
+                $"Cannot generate a valid declaration for these records. Correct this draft by hand:\n{declarations}\n{string.Join('\n', reading.Problems)}");
     }
+
+    // A file of bare values has no timestamps. Without them, the trial run would find all event times too far in the future.
+    private static List<RecordedLine> WithTimestamps(Sample sample, LocalClock clock)
+    {
+        return [.. sample.Records.Zip(sample.Documents, (record, document) => record with { TimestampMs = record.TimestampMs ?? NewestTime("", document) })];
+
+        long? NewestTime(string name, JsonElement value) => OcppSuggestion.Unquoted(value) switch
+        {
+            { ValueKind: JsonValueKind.Object } fields => fields.EnumerateObject().Max(property => NewestTime(property.Name, property.Value)),
+            { ValueKind: JsonValueKind.Array } list => list.EnumerateArray().Max(entry => NewestTime(name, entry)),
+            _ => FieldProfile.IsTime(name, value) && FieldProfile.TimeOf(value) is { } time ? time.IsUtc ? time.Ms : clock.ToUtcMs(time.Ms) : null,
+        };
+    }
+
+    private static string DescribeRejected(int records, ILookup<int, string> letters) =>
+        string.Create(CultureInfo.InvariantCulture, $"This declaration rejects {letters.Count:#,0} of {records:#,0} sampled records")
+        + string.Concat(letters.SelectMany(reasons => reasons.Distinct()).Order(StringComparer.Ordinal).CountBy(reason => reason)
+            .Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
 
     private static string ExplainNoObjects(Sample sample)
     {
@@ -75,7 +111,7 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
             + string.Concat(rejected.Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
     }
 
-    private static List<RecordedLine> Newest(IReadOnlyList<RecordedLine> records, string topic)
+    private static List<RecordedLine> Newest(List<RecordedLine> records, string topic)
     {
         var (from, bytes) = (records.Count, 0L);
         while (from > 0 && (bytes += records[from - 1].Value?.Length ?? 0) < TriedBytesMax) from--;
@@ -85,15 +121,16 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
     /// <summary>Collects the dead-letter reasons from a trace's output, by record offset.</summary>
     private sealed class DeadLetters : StringWriter
     {
-        private readonly List<(int Record, string Reason)> letters = [];
+        private readonly List<(string Declaration, int Record, string Reason)> letters = [];
 
-        public ILookup<int, string> OfRecords => letters.ToLookup(letter => letter.Record, letter => letter.Reason);
+        public ILookup<int, string> Of(string declaration) =>
+            letters.Where(letter => letter.Declaration == declaration).ToLookup(letter => letter.Record, letter => letter.Reason);
 
         public override void Write(string? value)
         {
             if (value?.StartsWith("""{"event":"dead-letter",""", StringComparison.Ordinal) != true) return;
             var letter = JsonNode.Parse(value)!;
-            letters.Add(((int)letter["offset"]!, (string)letter["reason"]!));
+            letters.Add(((string)letter["topic"]!, (int)letter["offset"]!, (string)letter["reason"]!));
         }
 
         public override void Write(char value)
@@ -101,11 +138,13 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<ModuleInput> In
         }
     }
 
-    private sealed class LastInputs : SynchronousModule
+    private sealed class LastInputs(string name, string declaration) : SynchronousModule
     {
         public OrderedDictionary<string, ModuleInput> ByStation { get; } = new(StringComparer.Ordinal);
 
-        public override string Name => Module;
+        public override string Name => name;
+
+        public string Declaration => declaration;
 
         public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
         {

@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Text;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 
@@ -22,9 +20,9 @@ internal sealed class TopicSuggestion
     private readonly ILookup<string, SampleItem> byStation;
     private readonly FieldProfile? time;
 
-    private TopicSuggestion(string topic, Sample sample, LocalClock clock)
+    private TopicSuggestion(string topic, Sample sample, LocalClock clock, string? type)
     {
-        (this.topic, this.sample, this.clock, declaration) = (topic, sample, clock, new Declaration(topic));
+        (this.topic, this.sample, this.clock, declaration) = (type ?? topic, sample, clock, new Declaration(topic) { Purpose = type ?? "data" });
         form = RecordLayout.Of(sample);
         byStation = form.Items.Where(item => form.StationOf(item) is not null).ToLookup(item => form.StationOf(item)!, StringComparer.Ordinal);
         time = form.Members.Where(member => member.IsScalar && member.Times > member.Count * 0.8 && member.Count * 2 > form.Items.Count)
@@ -33,9 +31,11 @@ internal sealed class TopicSuggestion
 
     /// <summary>The topic's entry for the pipeline file.</summary>
     /// <param name="clock">The pipeline's, of which times without a zone are.</param>
-    public static Declaration Of(string topic, Sample sample, LocalClock clock)
+    public static Declaration Of(string topic, Sample sample, LocalClock clock, Selection selection)
     {
-        var suggestion = new TopicSuggestion(topic, sample, clock);
+        var suggestion = new TopicSuggestion(topic, sample.Select(selection), clock, selection.Type is { } type && FieldNameHints.Plain(type).Length > 0 ? type : null);
+        sample.DeclareUnwrap(suggestion.declaration);
+        selection.Declare(suggestion.declaration);
         suggestion.DeclareEnvelope();
         if (suggestion.form.Station is null) suggestion.DeclareGlobal();
         else suggestion.DeclareStations();
@@ -44,7 +44,6 @@ internal sealed class TopicSuggestion
 
     private void DeclareEnvelope()
     {
-        if (sample.Unwrap.Count > 0) declaration.Set("unwrap", Wrappings.Write(sample.Unwrap), "The layers that wrap the record values.");
         if (form.Envelope is [{ Kind: EnvelopeKind.Object }]) return;
         var names = form.Envelope.Select(envelope => envelope.Member is { } member
             ? member is "object" or "list" ? $"{{ \"member\": \"{member}\" }}" : Declaration.Text(member)
@@ -94,22 +93,9 @@ internal sealed class TopicSuggestion
 
     private void DeclareTime(long periodMs)
     {
-        var newest = form.Items.Where(item => FieldProfile.At(item.Json, time!.Path) is { } value && FieldProfile.TimeOf(value) is { IsUtc: false })
-            .GroupBy(item => item.Record, (record, rows) => (TimestampMs: sample.Records[record].TimestampMs ?? -1, NewestMs: rows.Max(TimeOf) ?? -1))
-            .Where(record => record.TimestampMs > 0).ToList();
-        var zone = RowTimes.Zone([.. newest.Select(record => record.NewestMs - record.TimestampMs)], periodMs, clock, newest.FirstOrDefault().TimestampMs);
-        declaration.Set("time", Declaration.Text(time!.Path), $"The event time. The field is present {Share(time.Count)}."
-            + (newest.Count > 0 && zone is null ? $" Uncertain: the record timestamps match neither the time zone {clock} nor any other." : ""));
-        if (zone is not null && zone != clock)
-        {
-            var offset = TimeSpan.FromMilliseconds(zone.OffsetAt(0));
-            var text = string.Create(CultureInfo.InvariantCulture, $"{(offset < TimeSpan.Zero ? '-' : '+')}{offset:hh\\:mm}");
-            var doubt = offset != TimeSpan.Zero && periodMs >= 30 * 60_000
-                ? $" Uncertain: add {DurationText.Of(periodMs)} to the offset if each row is sent at the end of its period."
-                : "";
-            declaration.Set("timeZone", Declaration.Text(text),
-                $"Inferred from the record timestamps. For daylight saving time, use a zone name such as \"Europe/Berlin\".{doubt}");
-        }
+        var zone = ZoneSuggestion.Infer(sample, form.Items, time!, periodMs, clock);
+        declaration.Set("time", Declaration.Text(time!.Path), $"The event time. The field is present {Share(time.Count)}.{zone.Doubt}");
+        zone.Declare(declaration, remarkIfUnknown: false);
     }
 
     private string? Fields(IEnumerable<FieldProfile> members) => FieldList.Write(members, form.Items.Count, hasTypes: true);

@@ -49,19 +49,20 @@ internal sealed class SuggestCommand
             // Times without a zone are of the clock of the file that the declaration goes into.
             var clock = parse.GetValue(write) is not { } into ? pipeline.TimeZone
                 : (File.Exists(into) ? ConfigurationFile.ReadPipeline(into).Configuration?.TimeZone : null) ?? PipelineReader.DefaultTimeZone;
-            var suggested = SuggestedTopic.Of(name, records, clock);
+            var declared = parse.GetValue(write) is { } target && File.Exists(target) ? TopicsOf(target, InputFiles.Json(target)) : [];
+            var suggested = SuggestedTopic.Of(name, records, clock, declared.Select(entry => entry.Key));
             var output = parse.InvocationConfiguration.Output;
             await output.WriteLineAsync($"{suggested.Text}\n").ConfigureAwait(false);
-            foreach (var input in suggested.Inputs)
+            foreach (var (declaration, input) in suggested.Inputs)
             {
                 var members = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
                 members.Remove("_data_quality");
-                await output.WriteLineAsync($"Window of station {Tables.Visible(input.Station)}\n{ModuleCommands.Summarize(members, "")}\n").ConfigureAwait(
-                    false);
+                var title = $"Window of station {Tables.Visible(input.Station)}{(suggested.Names.Count > 1 ? $" in {declaration}" : "")}";
+                await output.WriteLineAsync($"{title}\n{ModuleCommands.Summarize(members, "")}\n").ConfigureAwait(false);
             }
 
             await output.WriteLineAsync(HelpText.AsTyped(parse.GetValue(write) is { } file
-                ? Write(file, name, suggested.Text)
+                ? Write(file, name, suggested)
                 : "Review the declaration and add it to \"topics\" in your pipeline file, or use --write FILE. Then run \"analytics config apply FILE\"."))
                 .ConfigureAwait(false);
             return CommandRoot.Done;
@@ -101,15 +102,38 @@ internal sealed class SuggestCommand
         return (platform.Pipeline, name, [.. new RecordedLines(name).Read(lines)]);
     }
 
-    private static string Write(string file, string topic, string declaration)
+    /// <summary>Adds the declarations to a pipeline file. The file stays unchanged if it has them already, or if they conflict with its content.</summary>
+    private static string Write(string file, string topic, SuggestedTopic suggested)
     {
-        if (!File.Exists(file)) File.WriteAllText(file, "{\n  \"topics\": {},\n  \"modules\": {}\n}\n");
-        // A file without any topic is none yet, so it is read as text first.
-        var text = InputFiles.Json(file);
-        var whole = JsonNode.Parse(text, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
-        var topics = whole?["topics"] as JsonObject ?? throw new BadArgumentsException($"{file} has no \"topics\" section.");
-        if (topics.ContainsKey(topic)) throw new BadArgumentsException($"{file} already declares {topic}. Compare it with the declaration above.");
-        File.WriteAllText(file, ModuleScaffold.AddEntry(text, "topics", declaration, topics.Count > 0));
-        return $"Added {topic} to {file}.\nReview the declaration, then run \"analytics config plan {file}\" and \"analytics config apply {file}\".";
+        var text = File.Exists(file) ? InputFiles.Json(file) : "{\n  \"topics\": {},\n  \"modules\": {}\n}\n";
+        var topics = TopicsOf(file, text);
+        var same = TopicsOf(file, $"{{ \"topics\": {{\n{suggested.Text}\n}} }}")
+            .Select(added => topics.FirstOrDefault(old => JsonNode.DeepEquals(WithSource(old), WithSource(added))).Key).ToList();
+        if (same.TrueForAll(name => name is not null))
+            throw new BadArgumentsException($"{file} already declares {topic} in this way, as {string.Join(", ", same)}. The file was not changed.");
+
+        var changed = ModuleScaffold.AddEntry(text, "topics", suggested.Text, topics.Count > 0);
+        var (before, after) = (PipelineReader.Read(Encoding.UTF8.GetBytes(text), file), PipelineReader.Read(Encoding.UTF8.GetBytes(changed), file));
+        if (after.Configuration is null && (before.Configuration is not null || after.Problems.Count > before.Problems.Count))
+        {
+            throw new BadArgumentsException(
+                $"The declarations above conflict with {file}, so the file was not changed. Add them by hand.\n{string.Join('\n', after.Problems)}");
+        }
+
+        File.WriteAllText(file, changed);
+        return $"Added {string.Join(", ", suggested.Names)} to {file}.\n"
+            + $"Review the declaration, then run \"analytics config plan {file}\" and \"analytics config apply {file}\".";
+    }
+
+    // A file without topics is not a valid pipeline, so it is read as plain JSON.
+    private static JsonObject TopicsOf(string file, string text) =>
+        (JsonNode.Parse(text, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject)?["topics"]
+            as JsonObject ?? throw new BadArgumentsException($"{file} has no \"topics\" section.");
+
+    private static JsonNode? WithSource(KeyValuePair<string, JsonNode?> declaration)
+    {
+        var copy = declaration.Value?.DeepClone();
+        if (copy is JsonObject keys) keys["source"] ??= declaration.Key;
+        return copy;
     }
 }

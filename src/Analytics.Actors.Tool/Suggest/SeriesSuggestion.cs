@@ -1,0 +1,157 @@
+using Analytics.Actors.Core.Configuration;
+
+namespace Analytics.Actors.Tool.Suggest;
+
+/// <summary>Recognizes what the numbers of a topic mean over time, and declares them as the hourly power that the shipped modules read.</summary>
+internal sealed class SeriesSuggestion(Readings readings)
+{
+    public static readonly (string Times, string Keys) PowerNames = ("sendTime", "gunNo");
+
+    private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs, DefaultMaxGapMs = 15 * MinuteMs;
+
+    private readonly List<long> gaps = readings.Gaps;
+    private readonly long? periodMs = readings.Time is null ? null : RowTimes.Period(readings.Tracks.Select(track => track.Select(readings.TimeOf)));
+    private Selection selection = readings.Selection;
+
+    private enum Meaning { Counter, Amount, Power }
+
+    private long IntervalMs => periodMs ?? (gaps.Count > 0 ? gaps[gaps.Count / 2] : 0);
+
+    private bool IsHourly => periodMs == HourMs;
+
+    public static string PowerName(Readings readings, string aggregate) => $"outputPowerPer{(readings.Keys.Count > 0 ? "Gun" : "Station")}{aggregate}";
+
+    /// <summary>Returns null if the items have neither power nor energy nor a counter.</summary>
+    public Declaration? Declare()
+    {
+        var numbers = readings.Numbers.ToList();
+        var powers = numbers.FindAll(number => ChargingHints.IsPower(number.Path));
+        var power = powers.Where(number => !ChargingHints.IsPeak(number.Path))
+            .OrderBy(number => ChargingHints.IsPhase(number.Path)).ThenByDescending(number => number.Distinct > 1).FirstOrDefault();
+        var energies = numbers.FindAll(number => ChargingHints.IsEnergy(number.Path) && !ChargingHints.IsStart(number.Path));
+        var counter = energies.Where(IsCounter).OrderBy(number => ChargingHints.IsPhase(number.Path)).ThenByDescending(number => number.Max).FirstOrDefault();
+        if (power is null && energies.Count == 0) counter = numbers.Find(IsUnnamedCounter);
+        var main = counter ?? power ?? energies.FirstOrDefault();
+        if (main is null || (periodMs > HourMs && counter is null)) return null;
+
+        var meaning = main == counter ? Meaning.Counter : main == power ? Meaning.Power : Meaning.Amount;
+        if (!readings.HasGun && counter is not null && !energies.Contains(counter)) return DeclareOtherCounter(counter);
+        var from = SumOfPhases(main, meaning == Meaning.Power ? powers : energies);
+        var (scale, unit) = readings.UnitOf(main, Rate(main, meaning) > (readings.HasGun ? 1_500 : 5_000), meaning != Meaning.Power);
+        var options = meaning == Meaning.Counter ? "\"kind\": \"counter\", \"aggregate\": \"rate\""
+            : IsHourly ? ""
+            : meaning == Meaning.Amount ? "\"kind\": \"delta\", \"aggregate\": \"rate\""
+            : Gauge("mean");
+        List<string> series = [Readings.Entry(from, PowerName(readings, "Avg"), options, scale)];
+        // A constant maximum is a rating, not a measurement.
+        var peak = powers.Find(number => ChargingHints.IsPeak(number.Path) && readings.Tracks.Exists(track => Readings.Steps([track], number).Exists(Changes)))
+            ?? (options.Length > 0 ? power : null);
+        if (peak is not null)
+        {
+            var (peakScale, peakUnit) = peak == main ? (scale, "") : readings.UnitOf(peak, peak.Max > (readings.HasGun ? 1_500 : 5_000), isEnergy: false);
+            series.Add(Readings.Entry(peak == main ? from : SumOfPhases(peak, powers), PowerName(readings, "Max"), options.Length > 0 ? Gauge("max") : "", peakScale));
+            unit += peakUnit;
+        }
+
+        (selection, var hasTotal) = ConnectorZero.Separate(readings, selection, main, from, meaning == Meaning.Counter);
+        var declaration = readings.Declare(ShippedNames.Power, "power", selection);
+        declaration.Priority = meaning == Meaning.Counter ? 0 : 1;
+        readings.DeclareTime(declaration, periodMs ?? 0);
+        if (meaning == Meaning.Amount || options.Length == 0) DeclareAlignment(declaration, canAlign: options.Length == 0);
+        if (hasTotal) declaration.Set("fill", "\"missing\"", "Modules add up the guns of a station that does not report connector 0.");
+        var omitted = numbers.Where(number => number != main && number != peak && !ChargingHints.IsPhase(number.Path)).Select(number => number.Path).ToList();
+        if (omitted.Count > 0) declaration.Remark($"The grid omits {string.Join(", ", omitted)}. Add a series for each number that your modules need.");
+        readings.DeclareGrid(declaration, PowerNames, series,
+            $"{Explain(main, meaning)} The series are in kW. Values: {main.Path} {FieldList.Remark(main, readings.Items.Count)}.{unit}",
+            hasTotal ? Readings.Entry(ConnectorZero.TotalField, "outputPowerPerStationAvg", options, scale) : null);
+        return declaration;
+    }
+
+    private static bool Changes((double From, double To) step) => step.From != step.To;
+
+    private Declaration DeclareOtherCounter(FieldProfile counter)
+    {
+        var declaration = readings.Declare(null, "counter", selection);
+        readings.DeclareTime(declaration, 0);
+        readings.DeclareGrid(declaration, ("times", "keys"), [Readings.Entry(counter.Path, FieldNameHints.Last(counter.Path), "\"kind\": \"counter\"")],
+            $"Uncertain: {counter.Path} only grows, so it is read as a counter, and the grid holds its increase per hour. If it counts energy, "
+                + $"use \"as\": \"{PowerName(readings, "Avg")}\", \"aggregate\": \"rate\" and a \"scale\" to kWh.");
+        return declaration;
+    }
+
+    private string Explain(FieldProfile main, Meaning meaning)
+    {
+        var (rises, falls, _) = CountSteps(main);
+        var doubt = rises + falls < 8 && !(meaning == Meaning.Counter ? ChargingHints.IsCumulative(main.Path) : ChargingHints.IsPerInterval(main.Path));
+        var every = IntervalMs >= 1000 ? $" every {DurationText.Of(IntervalMs / 1000 * 1000)}" : "";
+        return meaning switch
+        {
+            Meaning.Counter => $"{main.Path} is a cumulative counter: it rises {rises:#,0} times and falls {falls:#,0} times."
+                + (doubt ? " Uncertain: the sample is small. If each value is the energy of one interval, use \"kind\": \"delta\"." : "")
+                + (ChargingHints.IsEnergy(main.Path) ? "" : " Uncertain: its name does not say that it counts energy."),
+            Meaning.Amount => $"{main.Path} is the energy of one interval, sent{(every.Length > 0 ? every : " once")}."
+                + (doubt ? " Uncertain: the sample is small. If the value is a meter reading, use \"kind\": \"counter\"." : ""),
+            _ when IsHourly => $"{main.Path} has one value per hour.",
+            _ => $"{main.Path} is sampled{every}, and each value holds until the next sample."
+                + (gaps.Count(gap => gap > MaxGapMs) * 5 > gaps.Count ? " Uncertain: many gaps are longer than \"maxGap\". Increase it if only changes are sent." : ""),
+        };
+    }
+
+    private long MaxGapMs => Math.Max(DefaultMaxGapMs, (2 * IntervalMs + MinuteMs - 1) / MinuteMs * MinuteMs);
+
+    private string Gauge(string aggregate) =>
+        $"\"kind\": \"gauge\", \"aggregate\": \"{aggregate}\"{(MaxGapMs > DefaultMaxGapMs ? $", \"maxGap\": \"{DurationText.Of(MaxGapMs)}\"" : "")}";
+
+    // The value of an interval cannot be known at its start, so a row that is sent at its own time is labeled with the end.
+    private void DeclareAlignment(Declaration declaration, bool canAlign)
+    {
+        if (readings.Time is not { } time || periodMs is not { } period) return;
+        var isPrompt = readings.Items.Count(item => readings.Sample.Records[item.Record].TimestampMs - readings.TimeOf(item) is { } delay
+            && Math.Abs(delay) < period / 4) * 2 > readings.Items.Count;
+        if (canAlign && ChargingHints.IsStop(time.Path)) declaration.Set("align", "\"end\"", $"{time.Path} is the end of the hour.");
+        else if (isPrompt || ChargingHints.IsStop(time.Path))
+        {
+            declaration.Remark($"Uncertain: {time.Path} is read as the start of an interval, but may be its end. "
+                + (canAlign ? "If it is, set \"align\": \"end\"." : $"If it is, the values are {DurationText.Of(period)} late."));
+        }
+    }
+
+    private string SumOfPhases(FieldProfile number, List<FieldProfile> candidates)
+    {
+        var phases = candidates.Where(phase => ChargingHints.IsPhase(phase.Path)).Select(phase => phase.Path).ToList();
+        if (!ChargingHints.IsPhase(number.Path) || phases.Count is not (2 or 3)) return number.Path;
+        var name = ChargingHints.IsPower(number.Path) ? "powerOfPhases" : "energyOfPhases";
+        selection = selection.Then($"merge(@, {{{name}: sum([{string.Join(", ", phases.Select(JmesText.Path))}][].to_number(@))}})",
+            $"Adds up the phases {string.Join(", ", phases)}.");
+        return name;
+    }
+
+    // A typical high value per hour, in the field's own unit.
+    private double Rate(FieldProfile number, Meaning meaning)
+    {
+        if (meaning == Meaning.Power) return number.Max;
+        var rises = Readings.Steps(readings.Tracks, number).Select(step => step.To - step.From).Where(rise => rise > 0).Order().ToList();
+        var amount = meaning == Meaning.Amount ? number.Max : rises.Count > 0 ? rises[rises.Count / 2] : number.Max / 1000;
+        return amount * HourMs / (IntervalMs > 0 ? IntervalMs : HourMs);
+    }
+
+    // A counter falls only when it is reset, and then to less than half of its value.
+    private (int Rises, int Falls, int SmallFalls) CountSteps(FieldProfile number)
+    {
+        var steps = Readings.Steps(readings.Tracks, number);
+        return (steps.Count(step => step.To > step.From), steps.Count(step => step.To < step.From),
+            steps.Count(step => step.To < step.From && step.To * 2 > step.From));
+    }
+
+    private bool IsCounter(FieldProfile number)
+    {
+        var (rises, falls, smallFalls) = CountSteps(number);
+        return !ChargingHints.IsPerInterval(number.Path)
+            && (rises + falls < 3 ? ChargingHints.IsCumulative(number.Path) || (falls == 0 && !IsHourly) : rises > 2 * falls && smallFalls * 10 <= rises);
+    }
+
+    // Sequence numbers grow by a constant step.
+    private bool IsUnnamedCounter(FieldProfile number) => !ChargingHints.IsBookkeeping(number.Path) && FieldNameHints.Unit(number.Path, number.Max) is null
+        && CountSteps(number) is { Rises: >= 8 } steps && steps.Rises > 5 * steps.Falls && steps.SmallFalls == 0
+        && Readings.Steps(readings.Tracks, number).DistinctBy(step => step.To - step.From).Count() > 1;
+}

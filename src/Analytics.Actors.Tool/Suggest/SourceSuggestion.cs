@@ -1,0 +1,109 @@
+using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Tool.Suggest;
+
+/// <summary>Chooses and names the declarations for one Kafka topic: OCPP views, or the declarations of each message type.</summary>
+internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock clock)
+{
+    // Without a gun, a shorter sample is no evidence of a time series.
+    private const long SpanMinMs = 10 * 60_000;
+    private const int ListsMax = 5;
+
+    /// <param name="taken">The names that the pipeline already declares.</param>
+    public List<Declaration> Declare(IEnumerable<string> taken)
+    {
+        var declarations = Choose();
+        HashSet<string> existing = [.. taken], used = [.. existing];
+        foreach (var declaration in declarations.OrderBy(declaration => declaration.Priority))
+        {
+            var wanted = declaration.Name ?? (declarations.Count == 1 ? topic : NameFor(declaration));
+            var other = NameFor(declaration);
+            declaration.Name = Enumerable.Range(2, used.Count + 1).Select(number => $"{other}-{number}").Prepend(other).Prepend(wanted).First(used.Add);
+            if (declaration.Name == wanted) continue;
+            declaration.Remark($"{(existing.Contains(wanted) ? "The pipeline already declares" : "Another message type uses the name")} {wanted}, so this "
+                + $"declaration is named {declaration.Name}. To use it, list it in the \"topics\" of a module, or let it replace the other declaration.");
+        }
+
+        return declarations;
+    }
+
+    private string NameFor(Declaration declaration)
+    {
+        var name = string.Concat($"{topic}-{declaration.Purpose.ToUpperInvariant()}".Take(240));
+        return TopicReader.IsTopicName(name) ? name : string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '-'));
+    }
+
+    private List<Declaration> Choose()
+    {
+        if (ShippedNames.Contains(topic) && sample.HasObjects) return [TopicSuggestion.Of(topic, sample, clock, new Selection())];
+        var types = MessageTypes.Of(sample);
+        var views = OcppSuggestion.Of(topic, sample, types);
+        // The status view has only the current status, so a topic of status changes also gets their history.
+        if (views.Count > 0) return views.Exists(view => view.Name == ShippedNames.Power) ? views : [.. types.SelectMany(Telemetry), .. views];
+        if (!sample.HasObjects) return [];
+        if (types is [var only]) return Telemetry(only) is { Count: > 0 } found ? found : [Plain(only)];
+
+        var declarations = types.SelectMany(type => Telemetry(type) is { Count: > 0 } found ? found : [Plain(type)]).ToList();
+        // A global declaration cannot share its source.
+        var global = declarations.FindAll(declaration => declaration.Has("scope"));
+        if (global.Count == declarations.Count) return [Plain(new MessageType(null, null, sample.Documents))];
+        declarations.RemoveAll(global.Contains);
+        declarations[0].Remark($"The topic has {types.Count} message types: {string.Join(", ", types.Select(type => type.Name))}.");
+        if (global.Count > 0)
+            declarations[0].Remark($"Uncertain: these types have no station id and are skipped: {string.Join(", ", global.Select(skipped => skipped.Purpose))}.");
+        return declarations;
+    }
+
+    private Declaration Plain(MessageType type) => TopicSuggestion.Of(topic, sample, clock, Select(type, null, mayUseKey: false));
+
+    private List<Declaration> Telemetry(MessageType type)
+    {
+        foreach (var list in type.Fields.Where(found => found.IsObjectList).Take(ListsMax).Prepend(null))
+        {
+            var readings = new Readings(topic, sample, Select(type, list, mayUseKey: true), clock);
+            if (readings.Station is null) continue;
+            if (SessionSuggestion.Of(readings) is { Count: > 0 } sessions) return sessions;
+            if (!readings.HasGun && (readings.SpanMs < SpanMinMs || readings.Time is null)) continue;
+            List<Declaration> found = [.. new[] { new SeriesSuggestion(readings).Declare(), StateSuggestion.Of(readings) }.OfType<Declaration>()];
+            if (found.Count > 0) return found;
+        }
+
+        return [];
+    }
+
+    private static Selection Select(MessageType type, DocumentField? list, bool mayUseKey)
+    {
+        var selection = new Selection { Type = type.Name, Condition = type.Condition, List = list };
+        if (type.Name is not null) selection = selection with { Reasons = [$"Selects the {type.Documents.Count:#,0} records of type {type.Name}."] };
+        if (list is null && type.Fields.Find(found => found.Expression == "value")?.First.ValueKind != JsonValueKind.Object) return selection;
+        if (MessageTypes.NamesMeasurement(type) && list is null)
+            selection = selection.Add(type.Name!.Replace('.', '_'), type.Measurement!.Expression, "The type names the measurement.");
+
+        var own = list is null ? type.Fields.FindAll(found => found.IsInValue) : DocumentField.Of(list.Entries);
+        var outside = type.Fields.FindAll(found => found.IsScalar && !own.Contains(found) && found.Values.Count * 2 > type.Documents.Count);
+        var hasStation = own.Exists(found => IsStation(found.Expression));
+        var hasGun = own.Exists(found => ChargingHints.IsGun(found.Expression));
+        var hasTime = own.Exists(found => FieldProfile.IsTime(found.Name, found.First));
+        foreach (var found in outside)
+        {
+            var isStation = IsStation(found.Expression);
+            var isNeeded = isStation ? !hasStation
+                : ChargingHints.IsGun(found.Expression) ? !hasGun
+                : found.IsInValue && !hasTime && FieldProfile.IsTime(found.Name, found.First);
+            var name = found.PlainName == "id" ? string.Join('_', FieldNameHints.Words(found.Expression).TakeLast(2)) : found.Name.Replace('.', '_').Replace('-', '_');
+            if (isNeeded && !selection.Added.Exists(added => added.Name == name))
+                selection = selection.Add(name, found.Expression, $"Takes {name} from {(found.IsHeader ? "a header" : found.IsInValue ? "outside the list" : "the key")}.");
+        }
+
+        // A key that repeats a field is that field, not a station id.
+        var key = outside.Find(found => found.Expression == "key");
+        return mayUseKey && key is not null && !hasStation && !outside.Exists(found => IsStation(found.Expression))
+            && !type.Fields.Exists(found => found.IsInValue && key.Values.All(value => found.TextAt(value.Key) == value.Value.ToString()))
+            ? selection.Add("stationId", "key", "Uncertain: no field contains a station id, so the record key is used.")
+            : selection;
+    }
+
+    private static bool IsStation(string expression) => FieldNameHints.StationRank(expression.Replace("\"", "", StringComparison.Ordinal)) > FieldNameHints.Unlikely;
+}
