@@ -6,7 +6,8 @@ internal static class ChargingHints
     private static readonly string[] Guns = ["connector", "gun", "evse", "socket", "plug", "outlet", "port", "枪", "枪号"];
     private static readonly string[] Chargers =
         ["chargepoint", "chargingpoint", "chargebox", "charger", "chargingstation", "station", "cp", "cs", "pile", "wallbox", "equipment", "device", "client"];
-    private static readonly string[] IdSuffixes = ["", "id", "no", "nr", "num", "number", "code", "uid", "index", "idx", "identity", "identifier", "serial", "sn"];
+    private static readonly string[] IdSuffixes =
+        ["", "id", "no", "nr", "num", "number", "code", "uid", "index", "idx", "identity", "identifier", "serial", "sn"];
     private static readonly string[] Powers = ["power", "kw", "w", "watt", "watts", "kilowatts", "load", "leistung", "puissance", "potencia", "功率"];
     private static readonly string[] Energies = ["energy", "kwh", "wh", "mwh", "electricity", "consumption", "register", "energie", "energia", "电量"];
 

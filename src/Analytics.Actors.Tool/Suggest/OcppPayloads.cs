@@ -33,7 +33,10 @@ internal static class OcppPayloads
         var inferred = string.Join(" || ", signatures.Select(signature => $"{Has(signature.Field)} && '{signature.Action}'"))
             + (named is null ? "" : $" || {named.Expression} == 'Heartbeat' && 'Heartbeat'");
         var evidence = $"{payload.Expression} contains the OCPP payloads of {string.Join(", ", seen.Order(StringComparer.Ordinal))}."
-            + (named is null || hasResponses ? " The transform infers the action from the fields of the payload." : "");
+            + (named is null || hasResponses ? " The transform infers the action from the fields of the payload." : "")
+            + (seen.Contains(Start) != seen.Contains(Stop)
+                ? " Uncertain: sessions need both StartTransaction and StopTransaction in this topic, but the sample has only one of them."
+                : "");
         return (new OcppMatch(Transform, evidence, named is null && seen.Count < 3 ? seen : null), seen);
 
         string Has(string field) => isText ? $"contains({payload.Expression} || '', '\"{field}\"')" : $"{payload.Expression}.{field} != `null`";

@@ -77,9 +77,13 @@ internal static class OcppSuggestion
     private static (string Expression, string Origin) FindCharger(Sample sample)
     {
         var common = sample.Fields.Where(field => field.IsScalar && field.Expression != "value" && field.Values.Count >= sample.Documents.Count * 0.8).ToList();
-        if (common.MaxBy(field => ChargingHints.ChargerRank(field.Expression)) is { } named && ChargingHints.ChargerRank(named.Expression) > 0)
-            return (named.Expression, $"The charger id is {named.Expression} ({named.Distinct:#,0} distinct).");
-        if (common.Find(field => field.Expression == "key") is { } key)
+        var key = common.Find(field => field.Expression == "key");
+        // An id that is the same for different keys belongs to the gateway or to the site.
+        var named = common.Where(field => ChargingHints.ChargerRank(field.Expression) > 0)
+            .Where(field => key is null || field.Distinct > 1 || key.Distinct == 1 || key.Distinct * 2 > key.Values.Count)
+            .MaxBy(field => ChargingHints.ChargerRank(field.Expression));
+        if (named is not null) return (named.Expression, $"The charger id is {named.Expression} ({named.Distinct:#,0} distinct).");
+        if (key is not null)
         {
             return ("key", key.Distinct * 2 > key.Values.Count && key.Values.Count >= 20
                 ? "Uncertain: the record key is used as the charger id, but few keys repeat. Check that the key is not a message id."

@@ -58,11 +58,11 @@ internal sealed class SeriesSuggestion(Readings readings)
         declaration.Priority = meaning == Meaning.Counter ? 0 : 1;
         readings.DeclareTime(declaration, periodMs ?? 0);
         if (meaning == Meaning.Amount || options.Length == 0) DeclareAlignment(declaration, canAlign: options.Length == 0);
-        if (hasTotal) declaration.Set("fill", "\"missing\"", "Modules add up the guns of a station that does not report connector 0.");
+        declaration.Set("fill", "\"missing\"", "An hour without data is unknown, not 0 kW.");
         var omitted = numbers.Where(number => number != main && number != peak && !ChargingHints.IsPhase(number.Path)).Select(number => number.Path).ToList();
         if (omitted.Count > 0) declaration.Remark($"The grid omits {string.Join(", ", omitted)}. Add a series for each number that your modules need.");
         readings.DeclareGrid(declaration, PowerNames, series,
-            $"{Explain(main, meaning)} The series are in kW. Values: {main.Path} {FieldList.Remark(main, readings.Items.Count)}.{unit}",
+            $"{Explain(main, meaning)} Values: {main.Path} {FieldList.Remark(main, readings.Items.Count)}. The series give them in kW.{unit}",
             hasTotal ? Readings.Entry(ConnectorZero.TotalField, "outputPowerPerStationAvg", options, scale) : null);
         return declaration;
     }

@@ -75,7 +75,8 @@ internal static class SessionSuggestion
         const string LocalTime = "\"type\": \"localTime\"";
         string?[] fields =
         [
-            Readings.Entry((id ?? start).Path, "transactionSerialNo"), readings.Keys is [.., var gun] ? Readings.Entry(gun.Path, "gunNo") : null,
+            Readings.Entry((id ?? start).Path, "transactionSerialNo", id is null ? LocalTime : ""),
+            readings.Keys is [.., var gun] ? Readings.Entry(gun.Path, "gunNo") : null,
             readings.Keys is [var charger, _] ? Readings.Entry(charger.Path, "hostCode") : null,
             Readings.Entry(start.Path, "startChargeTime", LocalTime), Readings.Entry(end.Path, "endChargeTime", LocalTime),
             Readings.Entry(energy, "chargedEnergy", "\"type\": \"number\"", scale),

@@ -50,15 +50,15 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void Meter_values_of_ocpp_are_of_a_charge_point_and_kept_by_connector()
+    public void Meter_values_of_ocpp_become_the_power_view()
     {
-        var (text, topic, _) = Propose("ocpp.MeterValues", 60, (number, atMs) => $$"""
+        var (text, topic, inputs) = Propose("ocpp.MeterValues", 60, (number, atMs) => $$"""
             {"chargePointId":"CP{{number % 5}}","connectorId":{{number / 5 % 2 + 1}},"transactionId":{{number}},"meterValue":[{"timestamp":"{{Utc(atMs)}}",
             "sampledValue":[{"value":"{{number}}.5","context":"Sample.Periodic","measurand":"Power.Active.Import","unit":"W"},
             {"value":"225.1","measurand":"Voltage","phase":"L1-N","unit":"V"}]}]}
             """);
-        topic.StationPaths.ShouldBe(["chargePointId"], text);
-        (topic.Mode, topic.DeviceField, topic.ShapeField).ShouldBe((UpdateMode.Device, "connectorId", "meter_values"), text);
+        (topic.Name, topic.Source, topic.Ocpp, inputs).ShouldBe((ShippedNames.Power, "ocpp.MeterValues", OcppView.Power, 3), text);
+        topic.Transform.ShouldBe("{charger: value.chargePointId, action: 'MeterValues', payload: value}");
     }
 
     [Fact]
@@ -190,7 +190,8 @@ public class SuggestedTopicTests
         var (text, topic, _) = Propose("T", 20, (hour, _) => $$"""
             {"siteId":"S1","time":"{{Utc(StartMs + hour * HourMs)}}","guns":[{"gunNo":"01","powerKw":{{hour}}},{"gunNo":"02","powerKw":5}]}
             """);
-        (topic.Shape, topic.Grid?.Keys, topic.Grid?.KeyedSeries.Single().Source).ShouldBe((ShapeKind.Grid, "guns.gunNo", "guns.powerKw"), text);
+        (topic.Shape, topic.Grid?.Keys, topic.Grid?.KeyedSeries.Single().Source).ShouldBe((ShapeKind.Grid, "gunNo", "powerKw"), text);
+        topic.Transform.ShouldBe("value.guns[].merge({siteId: $.value.siteId, time: $.value.time}, @)");
     }
 
     [Theory]
@@ -250,9 +251,10 @@ public class SuggestedTopicTests
     private static (string Text, TopicConfiguration Topic, int Inputs) Propose(string topic, IReadOnlyList<RecordedLine> records)
     {
         var proposed = SuggestedTopic.Of(topic, records, China);
+        var name = proposed.Names.Contains(ShippedNames.Orders) ? ShippedNames.Orders : proposed.Names[0];
         var checkedText = $$"""{ "topics": {{{proposed.Text}} }, "modules": {} }""";
         PipelineFiles.Check(checkedText).ExitCode.ShouldBe(0, proposed.Text);
-        return (proposed.Text, PipelineFiles.Valid(checkedText).Topics[topic], proposed.Inputs.Count);
+        return (proposed.Text, PipelineFiles.Valid(checkedText).Topics[name], proposed.Inputs.Count);
     }
 
     private static List<RecordedLine> Records(string topic, int count, Func<int, long, string> value) =>

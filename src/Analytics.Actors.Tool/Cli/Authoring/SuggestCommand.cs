@@ -113,7 +113,7 @@ internal sealed class SuggestCommand
             throw new BadArgumentsException($"{file} already declares {topic} in this way, as {string.Join(", ", same)}. The file was not changed.");
 
         var changed = ModuleScaffold.AddEntry(text, "topics", suggested.Text, topics.Count > 0);
-        var (before, after) = (PipelineReader.Read(Encoding.UTF8.GetBytes(text), file), PipelineReader.Read(Encoding.UTF8.GetBytes(changed), file));
+        var (before, after) = (ConfigurationFile.ReadPipeline(text, file), ConfigurationFile.ReadPipeline(changed, file));
         if (after.Configuration is null && (before.Configuration is not null || after.Problems.Count > before.Problems.Count))
         {
             throw new BadArgumentsException(
