@@ -14,8 +14,9 @@ internal static class ChargingHints
     // These words mark a limit, a price, or a flow other than the one into the vehicle.
     private static readonly string[] OtherQuantities =
     [
-        "limit", "rated", "rating", "nominal", "capacity", "offered", "available", "setpoint", "target", "requested", "remaining", "min", "reactive", "apparent",
-        "factor", "export", "exported", "pv", "solar", "battery", "storage", "price", "cost", "fee", "per", "num", "count", "id", "unit", "type", "time",
+        "limit", "rated", "rating", "nominal", "capacity", "offered", "available", "setpoint", "target", "requested", "remaining", "min", "reactive",
+        "apparent", "factor", "export", "exported", "pv", "solar", "battery", "storage", "price", "cost", "fee", "per", "num", "count", "id", "unit", "type",
+        "time",
     ];
     private static readonly string[] ChargingStates = ["charging", "occupied", "inuse", "busy", "charge", "active", "充电中", "充电"];
     private static readonly string[] IdleStates = ["available", "idle", "free", "preparing", "finishing", "faulted", "unavailable", "空闲"];
@@ -59,7 +60,8 @@ internal static class ChargingHints
     public static bool IsGunState(string value) => IsChargingState(value) || IdleStates.Contains(FieldNameHints.Plain(value));
 
     public static bool IsType(string name) => FieldNameHints.Words(name)[^1]
-        is "type" or "kind" or "event" or "action" or "metric" or "measurand" or "measurement" or "name" or "cmd" or "command" or "method" or "msg" or "category";
+        is "type" or "kind" or "event" or "action" or "metric" or "measurand" or "measurement" or "name" or "cmd" or "command" or "method" or "msg"
+            or "category";
 
     public static bool IsStart(string name) => FieldNameHints.Words(name).Exists(word =>
         word is "start" or "started" or "begin" or "began" or "from" or "connection" or "connect" or "connected" or "arrival" or "arrived" or "in");

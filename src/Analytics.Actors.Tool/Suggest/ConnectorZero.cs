@@ -21,7 +21,8 @@ internal static class ConnectorZero
             .Where(sum => sum.Zero + sum.Others > 0).ToList();
         var isSum = sums.Count > 0 && sums.Count(sum => Math.Abs(sum.Zero - sum.Others) <= 0.1 * sum.Zero) * 2 > sums.Count;
         var isZero = $"to_number({JmesText.Path(gun.Path)}) == `0`";
-        if (isSum && readings is { Keys.Count: 1, Time: { } time, Station: { } station } && !$"{time.Path}{station.Path}".Contains('.', StringComparison.Ordinal))
+        if (isSum && readings is { Keys.Count: 1, Time: { } time, Station: { } station }
+            && !$"{time.Path}{station.Path}".Contains('.', StringComparison.Ordinal))
         {
             var total = JmesText.Object((station.Path, JmesText.Name(station.Path)), (time.Path, JmesText.Name(time.Path)), (TotalField, JmesText.Path(from)));
             return (selection.Then($"{isZero} && {total} || @", $"{gun.Path} 0 is the sum of the other guns, so it becomes the station's own series."), true);
@@ -29,7 +30,8 @@ internal static class ConnectorZero
 
         var isOcppName = FieldNameHints.Words(gun.Path).Exists(word => word is "connector" or "evse");
         if (!isSum && (sums.Count > 0 || !isOcppName))
-            return (selection.Then("@", $"Uncertain: {gun.Path} 0 is kept as a gun. If it is the whole charger, replace the last @ with !({isZero}) && @."), false);
+            return (selection.Then("@",
+                $"Uncertain: {gun.Path} 0 is kept as a gun. If it is the whole charger, replace the last @ with !({isZero}) && @."), false);
         return (selection.Then($"!({isZero}) && @", isSum
             ? $"Skips {gun.Path} 0, which is the sum of the other guns."
             : $"Skips {gun.Path} 0, which is the whole charger in OCPP. Uncertain: remove the condition if guns are numbered from 0."), false);

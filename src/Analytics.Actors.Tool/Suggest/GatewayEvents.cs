@@ -60,7 +60,8 @@ internal sealed class GatewayEvents(MessageType type, List<string> doubts)
         var power = fields.Find(found => IsNumber(found) && ChargingHints.IsPower(found.Name) && !ChargingHints.IsPeak(found.Name));
         if (register is not null || power is not null)
         {
-            string?[] values = [register is null ? null : $"{{value: {Wh(register)}}}", power is null ? null : $"{{value: {Wh(power)}, measurand: 'Power.Active.Import'}}"];
+            string?[] values =
+                [register is null ? null : $"{{value: {Wh(register)}}}", power is null ? null : $"{{value: {Wh(power)}, measurand: 'Power.Active.Import'}}"];
             var entry = JmesText.Object(("timestamp", time), ("sampledValue", $"[{string.Join(", ", values.OfType<string>())}]"));
             return (Meter, JmesText.Object([.. common, ("meterValue", $"[{entry}]")]));
         }

@@ -51,9 +51,11 @@ internal static class OcppPayloads
             // In OCPP 1.6, only the result of StartTransaction has the transaction id, so the frames are rebuilt with their message ids.
             var id = $"to_string({messageId.Expression})";
             var (call, result) = isText
-                ? ($"join('', ['[2,\"', {id}, '\",\"', $action, '\",', {payload.Expression}, ']'])", $"join('', ['[3,\"', {id}, '\",', {payload.Expression}, ']'])")
+                ? ($"join('', ['[2,\"', {id}, '\",\"', $action, '\",', {payload.Expression}, ']'])",
+                    $"join('', ['[3,\"', {id}, '\",', {payload.Expression}, ']'])")
                 : ($"[`2`, {id}, $action, {payload.Expression}]", $"[`3`, {id}, {payload.Expression}]");
-            return $"let $action = {inferred} in $action && {{charger: {charger}, frame: {call}}} || {Has("idTagInfo")} && {{charger: {charger}, frame: {result}}}";
+            return $"let $action = {inferred} in $action && {{charger: {charger}, frame: {call}}}"
+                + $" || {Has("idTagInfo")} && {{charger: {charger}, frame: {result}}}";
         }
     }
 

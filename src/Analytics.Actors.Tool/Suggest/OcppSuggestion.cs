@@ -57,7 +57,8 @@ internal static class OcppSuggestion
             $"{count:#,0} of {sample.Documents.Count:#,0} records contain an OCPP-J frame.", null);
     }
 
-    private static bool IsFrame(JsonElement value) => Unquoted(value) is { ValueKind: JsonValueKind.Array } frame && frame.GetArrayLength() is var length and >= 3
+    private static bool IsFrame(JsonElement value) => Unquoted(value) is { ValueKind: JsonValueKind.Array } frame
+        && frame.GetArrayLength() is var length and >= 3
         && frame[0].ToString() switch
         {
             "2" or "6" => length == 4 && frame[2].ValueKind == JsonValueKind.String && frame[3].ValueKind == JsonValueKind.Object,

@@ -59,7 +59,8 @@ internal sealed class Readings
         && !Keys.Contains(found) && !Times.Contains(found));
 
     /// <summary>The times between consecutive items of a gun, in ascending order.</summary>
-    public List<long> Gaps => [.. Tracks.SelectMany(track => track.Zip(track.Skip(1), (one, next) => TimeOf(next) - TimeOf(one))).Where(gap => gap > 0).Order()];
+    public List<long> Gaps =>
+        [.. Tracks.SelectMany(track => track.Zip(track.Skip(1), (one, next) => TimeOf(next) - TimeOf(one))).Where(gap => gap > 0).Order()];
 
     /// <summary>The longest time that the items of one gun cover.</summary>
     public long SpanMs => Tracks.Max(track => TimeOf(track[^1]) - TimeOf(track[0]));

@@ -49,7 +49,8 @@ internal sealed class SeriesSuggestion(Readings readings)
         if (peak is not null)
         {
             var (peakScale, peakUnit) = peak == main ? (scale, "") : readings.UnitOf(peak, peak.Max > (readings.HasGun ? 1_500 : 5_000), isEnergy: false);
-            series.Add(Readings.Entry(peak == main ? from : SumOfPhases(peak, powers), PowerName(readings, "Max"), options.Length > 0 ? Gauge("max") : "", peakScale));
+            series.Add(Readings.Entry(peak == main ? from : SumOfPhases(peak, powers), PowerName(readings, "Max"),
+                options.Length > 0 ? Gauge("max") : "", peakScale));
             unit += peakUnit;
         }
 
@@ -58,7 +59,6 @@ internal sealed class SeriesSuggestion(Readings readings)
         declaration.Priority = meaning == Meaning.Counter ? 0 : 1;
         readings.DeclareTime(declaration, periodMs ?? 0);
         if (meaning == Meaning.Amount || options.Length == 0) DeclareAlignment(declaration, canAlign: options.Length == 0);
-        declaration.Set("fill", "\"missing\"", "An hour without data is unknown, not 0 kW.");
         var omitted = numbers.Where(number => number != main && number != peak && !ChargingHints.IsPhase(number.Path)).Select(number => number.Path).ToList();
         if (omitted.Count > 0) declaration.Remark($"The grid omits {string.Join(", ", omitted)}. Add a series for each number that your modules need.");
         readings.DeclareGrid(declaration, PowerNames, series,
@@ -93,7 +93,8 @@ internal sealed class SeriesSuggestion(Readings readings)
                 + (doubt ? " Uncertain: the sample is small. If the value is a meter reading, use \"kind\": \"counter\"." : ""),
             _ when IsHourly => $"{main.Path} has one value per hour.",
             _ => $"{main.Path} is sampled{every}, and each value holds until the next sample."
-                + (gaps.Count(gap => gap > MaxGapMs) * 5 > gaps.Count ? " Uncertain: many gaps are longer than \"maxGap\". Increase it if only changes are sent." : ""),
+                + (gaps.Count(gap => gap > MaxGapMs) * 5 > gaps.Count
+                    ? " Uncertain: many gaps are longer than \"maxGap\". Increase it if only changes are sent." : ""),
         };
     }
 

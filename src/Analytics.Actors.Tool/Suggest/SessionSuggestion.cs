@@ -7,7 +7,8 @@ internal static class SessionSuggestion
 
     public static List<Declaration> Of(Readings readings)
     {
-        var times = readings.Times.FindAll(time => !ChargingHints.Has(time.Path, "plan", "planned", "requested", "estimated", "expire", "expires", "valid", "next"));
+        var times = readings.Times.FindAll(
+            time => !ChargingHints.Has(time.Path, "plan", "planned", "requested", "estimated", "expire", "expires", "valid", "next"));
         var start = times.Where(time => ChargingHints.IsStart(time.Path) && !ChargingHints.IsStop(time.Path))
             .OrderByDescending(time => IsOfCharging(time.Path)).FirstOrDefault();
         var energies = readings.Numbers.Where(number => ChargingHints.IsEnergy(number.Path)).ToList();
@@ -20,7 +21,8 @@ internal static class SessionSuggestion
 
         var ends = times.FindAll(time => time != start && ChargingHints.IsStop(time.Path));
         if (ends.Count == 0 && !ChargingHints.IsStart(start.Path)) ends = unnamed.FindAll(time => time != start);
-        var end = ends.Where(time => time.Count * 5 >= readings.Items.Count && Lengths(time).DefaultIfEmpty().Average() > 0).MaxBy(time => Lengths(time).Average());
+        var end = ends.Where(time => time.Count * 5 >= readings.Items.Count && Lengths(time).DefaultIfEmpty().Average() > 0)
+            .MaxBy(time => Lengths(time).Average());
         if (end is null) return [];
 
         var selection = readings.Selection;
@@ -56,7 +58,7 @@ internal static class SessionSuggestion
         if (!areIntervals)
         {
             if (id is not null) grid.Set("id", Declaration.Text(id.Path), "A session that is sent again replaces its earlier version.");
-            else grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once. Set \"id\" if there is such a field.");
+            else grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once.");
             grid.Set("lateness", "\"7d\"", "A session arrives long after its start.");
             grid.Set("fill", "\"zero\"", "An hour without a session has no load.");
         }
@@ -81,10 +83,12 @@ internal static class SessionSuggestion
             Readings.Entry(start.Path, "startChargeTime", LocalTime), Readings.Entry(end.Path, "endChargeTime", LocalTime),
             Readings.Entry(energy, "chargedEnergy", "\"type\": \"number\"", scale),
         ];
-        orders.Set("fields", $"[\n  {string.Join(",\n  ", fields.OfType<string>())}\n]", $"The fields that customer_mining reads, with the energy in kWh.{unit}");
+        orders.Set("fields", $"[\n  {string.Join(",\n  ", fields.OfType<string>())}\n]",
+            $"The fields that customer_mining reads, with the energy in kWh.{unit}");
         return [grid, orders];
 
-        IEnumerable<long> Lengths(FieldProfile time) => readings.Items.Select(item => Readings.TimeOf(item, time) - Readings.TimeOf(item, start)).OfType<long>();
+        IEnumerable<long> Lengths(FieldProfile time) =>
+            readings.Items.Select(item => Readings.TimeOf(item, time) - Readings.TimeOf(item, start)).OfType<long>();
     }
 
     private static bool IsOfCharging(string path) => ChargingHints.Has(path, "charging", "charge", "done");

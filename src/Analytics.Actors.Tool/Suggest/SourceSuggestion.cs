@@ -9,7 +9,7 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
 {
     // Without a gun, a shorter sample is no evidence of a time series.
     private const long SpanMinMs = 10 * 60_000;
-    private const int ListsMax = 5;
+    private const int ListsMax = 5, BusyRecordsMin = 100;
 
     /// <param name="taken">The names that the pipeline already declares.</param>
     public List<Declaration> Declare(IEnumerable<string> taken)
@@ -52,11 +52,24 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
         declarations.RemoveAll(global.Contains);
         declarations[0].Remark($"The topic has {types.Count} message types: {string.Join(", ", types.Select(type => type.Name))}.");
         if (global.Count > 0)
-            declarations[0].Remark($"Uncertain: these types have no station id and are skipped: {string.Join(", ", global.Select(skipped => skipped.Purpose))}.");
+            declarations[0].Remark(
+                $"Uncertain: these types have no station id and are skipped: {string.Join(", ", global.Select(skipped => skipped.Purpose))}.");
         return declarations;
     }
 
-    private Declaration Plain(MessageType type) => TopicSuggestion.Of(topic, sample, clock, Select(type, null, mayUseKey: false));
+    private Declaration Plain(MessageType type)
+    {
+        var selection = Select(type, null, mayUseKey: false);
+        var declaration = TopicSuggestion.Of(topic, sample, clock, selection);
+        if (type.Documents.Count >= BusyRecordsMin && new Readings(topic, sample, selection, clock) is { Station: not null, SpanMs: < SpanMinMs } readings
+            && readings.Numbers.FirstOrDefault(number => ChargingHints.IsPower(number.Path) || ChargingHints.IsEnergy(number.Path)) is { } measured)
+        {
+            declaration.Remark($"Uncertain: the sample covers less than 10 minutes, which is too short to infer what {measured.Path} means over time. "
+                + "To get an hourly grid, sample more records with --last.");
+        }
+
+        return declaration;
+    }
 
     private List<Declaration> Telemetry(MessageType type)
     {
@@ -92,9 +105,11 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
             var isNeeded = isStation ? !hasStation
                 : ChargingHints.IsGun(found.Expression) ? !hasGun
                 : found.IsInValue && !hasTime && FieldProfile.IsTime(found.Name, found.First);
-            var name = found.PlainName == "id" ? string.Join('_', FieldNameHints.Words(found.Expression).TakeLast(2)) : found.Name.Replace('.', '_').Replace('-', '_');
+            var name = found.PlainName == "id"
+                ? string.Join('_', FieldNameHints.Words(found.Expression).TakeLast(2)) : found.Name.Replace('.', '_').Replace('-', '_');
             if (isNeeded && !selection.Added.Exists(added => added.Name == name))
-                selection = selection.Add(name, found.Expression, $"Takes {name} from {(found.IsHeader ? "a header" : found.IsInValue ? "outside the list" : "the key")}.");
+                selection = selection.Add(name, found.Expression,
+                    $"Takes {name} from {(found.IsHeader ? "a header" : found.IsInValue ? "outside the list" : "the key")}.");
         }
 
         // A key that repeats a field is that field, not a station id.
@@ -105,5 +120,6 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
             : selection;
     }
 
-    private static bool IsStation(string expression) => FieldNameHints.StationRank(expression.Replace("\"", "", StringComparison.Ordinal)) > FieldNameHints.Unlikely;
+    private static bool IsStation(string expression) =>
+        FieldNameHints.StationRank(expression.Replace("\"", "", StringComparison.Ordinal)) > FieldNameHints.Unlikely;
 }

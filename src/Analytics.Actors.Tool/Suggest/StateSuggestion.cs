@@ -8,7 +8,8 @@ internal static class StateSuggestion
     /// <summary>Returns null if no field holds the state of a gun.</summary>
     public static Declaration? Of(Readings readings)
     {
-        var (status, states) = readings.Fields.Where(found => found.Distinct is > 1 and <= StatesMax && found != readings.Station && !readings.Keys.Contains(found))
+        var (status, states) = readings.Fields
+            .Where(found => found.Distinct is > 1 and <= StatesMax && found != readings.Station && !readings.Keys.Contains(found))
             .Select(found => (Field: found, States: readings.Items.Select(item => Readings.TextOf(item, found)).OfType<string>().Distinct().ToList()))
             .Where(found => found.States.Exists(ChargingHints.IsChargingState) || (readings.HasGun && ChargingHints.IsStatus(found.Field.Path)))
             .OrderBy(found => ChargingHints.Has(found.Field.Path, "previous", "prev", "old", "from"))
@@ -18,7 +19,8 @@ internal static class StateSuggestion
         var known = states.FindAll(ChargingHints.IsChargingState);
         var doubt = known.Count > 0 ? "" : " Uncertain: no state is known to mean charging. Set \"in\" to the states to count.";
         var counted = known.Count > 0 ? known : [states.Find(state => state.Contains("charg", StringComparison.OrdinalIgnoreCase)) ?? states[1]];
-        var declaration = readings.Declare(null, "occupancy", ConnectorZero.Separate(readings, readings.Selection, null, status.Path, isCounter: false).Selection);
+        var declaration = readings.Declare(null, "occupancy",
+            ConnectorZero.Separate(readings, readings.Selection, null, status.Path, isCounter: false).Selection);
         readings.DeclareTime(declaration, 0);
         readings.DeclareGrid(declaration, ("occupancyTime", "occupancyGunNo"),
             [Readings.Entry(status.Path, "occupancy", $"\"kind\": \"state\", \"in\": {Declaration.List(counted)}")],

@@ -33,7 +33,8 @@ internal sealed class TopicSuggestion
     /// <param name="clock">The pipeline's, of which times without a zone are.</param>
     public static Declaration Of(string topic, Sample sample, LocalClock clock, Selection selection)
     {
-        var suggestion = new TopicSuggestion(topic, sample.Select(selection), clock, selection.Type is { } type && FieldNameHints.Plain(type).Length > 0 ? type : null);
+        var suggestion = new TopicSuggestion(
+            topic, sample.Select(selection), clock, selection.Type is { } type && FieldNameHints.Plain(type).Length > 0 ? type : null);
         sample.DeclareUnwrap(suggestion.declaration);
         selection.Declare(suggestion.declaration);
         suggestion.DeclareEnvelope();

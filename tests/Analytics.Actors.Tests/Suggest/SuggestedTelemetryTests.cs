@@ -113,7 +113,8 @@ public class SuggestedTelemetryTests
     public void Connector_0_is_a_gun_unless_it_is_the_sum_of_the_others()
     {
         const string Format = """{"stationId":"S1","connectorId":@gun,"ts":@ms,"kw":@kw}""";
-        SuggestionRun With(int kw) => new([.. Readings([Format, Fill(Format, ("@gun", 0), ("@kw", kw))]).DistinctBy(record => Convert.ToHexString(record.Value!))]);
+        SuggestionRun With(int kw) =>
+            new([.. Readings([Format, Fill(Format, ("@gun", 0), ("@kw", kw))]).DistinctBy(record => Convert.ToHexString(record.Value!))]);
         With(36).Hours("outputPowerPerGunAvg").ShouldBe(Expected);
         With(36).Hours("outputPowerPerStationAvg").ShouldBe([36, 36, 36]);
         With(7).Hours("outputPowerPerGunAvg", 1).ShouldBe([7, 12, 24], ignoreOrder: true);
@@ -146,7 +147,8 @@ public class SuggestedTelemetryTests
     [Fact]
     public void A_name_that_is_taken_is_replaced_and_reported()
     {
-        var suggested = SuggestedTopic.Of("T", [.. Readings(["""{"site":"S1","gun":@gun,"ts":@ms,"kw":@kw}"""])], LocalClock.Utc, [ShippedNames.Power, "T-POWER"]);
+        var suggested = SuggestedTopic.Of(
+            "T", [.. Readings(["""{"site":"S1","gun":@gun,"ts":@ms,"kw":@kw}"""])], LocalClock.Utc, [ShippedNames.Power, "T-POWER"]);
         suggested.Names.ShouldBe(["T-POWER-2"]);
         suggested.Text.ShouldContain($"The pipeline already declares {ShippedNames.Power}");
     }
@@ -175,5 +177,6 @@ public class SuggestedTelemetryTests
     }
 
     private static string Fill(string format, params (string Name, object Value)[] values) =>
-        values.Aggregate(format, (text, value) => text.Replace(value.Name, Convert.ToString(value.Value, CultureInfo.InvariantCulture), StringComparison.Ordinal));
+        values.Aggregate(format,
+            (text, value) => text.Replace(value.Name, Convert.ToString(value.Value, CultureInfo.InvariantCulture), StringComparison.Ordinal));
 }
