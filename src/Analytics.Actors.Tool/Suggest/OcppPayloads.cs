@@ -37,7 +37,7 @@ internal static class OcppPayloads
             + (seen.Contains(Start) != seen.Contains(Stop)
                 ? " Uncertain: sessions need both StartTransaction and StopTransaction in this topic, but the sample has only one of them."
                 : "");
-        return (new OcppMatch(Transform, evidence, named is null && seen.Count < 3 ? seen : null), seen);
+        return (new OcppMatch(Transform, evidence, named is null && seen.Count == 1 ? seen : null), seen);
 
         string Has(string field) => isText ? $"contains({payload.Expression} || '', '\"{field}\"')" : $"{payload.Expression}.{field} != `null`";
 

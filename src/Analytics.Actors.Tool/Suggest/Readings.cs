@@ -101,6 +101,7 @@ internal sealed class Readings
         var declaration = new Declaration(Topic) { Name = name, Purpose = purpose };
         Sample.DeclareUnwrap(declaration);
         selection.Declare(declaration);
+        if (Items[0].Record == Items[^1].Record) declaration.Remark("Uncertain: this declaration is based on a single record. Sample more records.");
         var path = Station!.Path;
         var doubt = ChargingHints.IsGun(path)
             ? $" Uncertain: {path} identifies a connector, and no field names its station. Declare the topic or CSV file that assigns connectors to "

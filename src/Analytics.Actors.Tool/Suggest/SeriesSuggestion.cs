@@ -147,8 +147,11 @@ internal sealed class SeriesSuggestion(Readings readings)
     private bool IsCounter(FieldProfile number)
     {
         var (rises, falls, smallFalls) = CountSteps(number);
-        return !ChargingHints.IsPerInterval(number.Path)
-            && (rises + falls < 3 ? ChargingHints.IsCumulative(number.Path) || (falls == 0 && !IsHourly) : rises > 2 * falls && smallFalls * 10 <= rises);
+        if (ChargingHints.IsPerInterval(number.Path)) return false;
+        if (rises + falls >= 3) return rises > 2 * falls && smallFalls * 10 <= rises;
+        // A constant is an idle meter, unless it is small enough to be the energy of an interval.
+        var mayBeAmount = rises == 0 && IntervalMs > 0 && Rate(number, Meaning.Amount) * (ChargingHints.ScaleOf(number.Path) ?? 1) is > 0 and <= 400;
+        return ChargingHints.IsCumulative(number.Path) || (falls == 0 && !IsHourly && !mayBeAmount);
     }
 
     // Sequence numbers grow by a constant step.

@@ -48,8 +48,9 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
         var declarations = types.SelectMany(type => Telemetry(type) is { Count: > 0 } found ? found : [Plain(type)]).ToList();
         // A global declaration cannot share its source.
         var global = declarations.FindAll(declaration => declaration.Has("scope"));
-        if (global.Count == declarations.Count) return [Plain(new MessageType(null, null, sample.Documents))];
         declarations.RemoveAll(global.Contains);
+        // Beside one ordinary type, records without a station id are more likely invalid than another type, and must stay visible as dead letters.
+        if (declarations.Count == 0 || (declarations is [var single] && !single.Has("period"))) return [Plain(new MessageType(null, null, sample.Documents))];
         declarations[0].Remark($"The topic has {types.Count} message types: {string.Join(", ", types.Select(type => type.Name))}.");
         if (global.Count > 0)
             declarations[0].Remark(

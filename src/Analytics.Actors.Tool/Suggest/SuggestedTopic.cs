@@ -41,6 +41,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         foreach (var (declaration, declared) in declarations.Zip(topics))
         {
             var rejected = letters.Of(declared.Name);
+            // The dead letters of an OCPP frame name only the first view.
+            if (rejected.Count == 0 && declared.Ocpp is not null && declared != topics.Find(view => view.Ocpp is not null)) continue;
             declaration.Remark(declared.IsDerived ? DescribeRejected(tried.Count, rejected) : DescribeUsable(declared, sample, rejected));
         }
 
