@@ -149,9 +149,9 @@ public abstract partial class SchemaTests
     }
 }
 
-public sealed class PipelineSchemaTests() : SchemaTests("pipeline", SchemaSamples.Pipeline, "pipeline.json")
+public sealed class PipelineSchemaTests() : SchemaTests("pipeline", SchemaSamples.Pipeline, "pipeline.json", "pipeline.ocpp.json")
 {
-    private protected override string[] RejectedKeys => ["Series object: type", "Series object: indexOf", "Shape `flat`: member"];
+    private protected override string[] RejectedKeys => ["Series object: type", "Series object: indexOf", "Shape `flat`: member", "Lookup: scope"];
 
     private protected override string Read(ConfigurationObject root, ConfigurationProblems problems)
     {
