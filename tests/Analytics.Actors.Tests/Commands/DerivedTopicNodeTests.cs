@@ -152,7 +152,11 @@ public sealed class DerivedTopicNodeTests : IDisposable
 
     private static Task WaitForAsync(LiveNode node, string station, string topic, string field, string json) => node.WaitUntilAsync(
         $"{field} of {station} is {json}",
-        async () => (await node.GetAsync($"/api/v1/stations/{station}")).Body["windows"]?[topic]?["input"]?[field]?.ToJsonString() == json);
+        async () => Sorted((await node.GetAsync($"/api/v1/stations/{station}")).Body["windows"]?[topic]?["input"]?[field]) == json);
+
+    // Records that are sent within one millisecond have the same time, so a replay can change their order in the window.
+    private static string? Sorted(JsonNode? value) =>
+        value is JsonArray list ? $"[{string.Join(',', list.Select(item => item!.ToJsonString()).Order(StringComparer.Ordinal))}]" : value?.ToJsonString();
 
     private async Task ApplyAsync(LiveNode node, string text)
     {

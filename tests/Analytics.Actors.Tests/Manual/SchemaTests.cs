@@ -151,7 +151,11 @@ public abstract partial class SchemaTests
 
 public sealed class PipelineSchemaTests() : SchemaTests("pipeline", SchemaSamples.Pipeline, "pipeline.json", "pipeline.ocpp.json")
 {
-    private protected override string[] RejectedKeys => ["Series object: type", "Series object: indexOf", "Shape `flat`: member", "Lookup: scope"];
+    private protected override string[] RejectedKeys =>
+    [
+        "Series object: type", "Series object: indexOf", "Shape `flat`: member", "Lookup: scope",
+        "Field object: kind", "Field object: aggregate", "Field object: maxGap", "Field object: until", "Field object: in",
+    ];
 
     private protected override string Read(ConfigurationObject root, ConfigurationProblems problems)
     {
