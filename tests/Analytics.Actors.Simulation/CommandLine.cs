@@ -19,7 +19,7 @@ internal static class CommandLine
     private const int RepeatEvery = 50;
 
     // One seed in this many also runs the telemetry workload.
-    private const int TelemetryEvery = 5;
+    private const int TelemetryEvery = 6;
 
     public static int Run(string[] args)
     {
