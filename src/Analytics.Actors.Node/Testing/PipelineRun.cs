@@ -59,12 +59,13 @@ public sealed class PipelineRun
         [.. noResults.Where(call => call.Module == module).Select(call => (call.Station, call.Reason))];
 
     internal static PipelineRun Run(
-        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null)
+        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null,
+        long extraMs = 0)
     {
         var run = new PipelineRun();
         using var effects = new StringWriter();
         TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run.calls)), file, records,
-            effects, topic: topic, settleMs: SettleMs);
+            effects, topic: topic, settleMs: SettleMs + extraMs);
         var lines = effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"nothing\"", StringComparison.Ordinal)))
         {
