@@ -21,6 +21,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     private PeriodCells cells = new(0, []);
     private long previousMs, suspectMs, coveredMs;
 
+    // In a partial copy, the first period that is not taken from the original.
+    private long cellsFrom;
+
     // NaN means that there is none. A suspect is a counter reading that the next reading will either confirm or expose as a glitch.
     private double previous = double.NaN, suspect = double.NaN, beforeReset = double.NaN;
     private double peakRate;
@@ -42,11 +45,28 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     private SeriesKind Kind => definition.Sampling.Kind;
     private SeriesAggregate Aggregate => definition.Sampling.Aggregate;
 
-    public Aggregator Clone()
+    /// <inheritdoc cref="TrackAggregates.CloneFrom"/>
+    public Aggregator CloneFrom(long timeMs, in Periods periods)
     {
         var copy = (Aggregator)MemberwiseClone();
-        copy.cells = cells.Clone();
+        copy.cellsFrom = FirstChangeable(timeMs, periods);
+        copy.cells = cells.From(copy.cellsFrom);
         return copy;
+    }
+
+    /// <inheritdoc cref="TrackAggregates.CloneOnto"/>
+    public Aggregator CloneOnto(Aggregator original)
+    {
+        var copy = (Aggregator)MemberwiseClone();
+        copy.cells = PeriodCells.Join(original.cells, cellsFrom, cells);
+        return copy;
+    }
+
+    /// <inheritdoc cref="TrackAggregates.TrimTo"/>
+    public void TrimTo(Aggregator original, long timeMs, in Periods periods)
+    {
+        var from = original.FirstChangeable(timeMs, periods);
+        if (from > cellsFrom) (cells, cellsFrom) = (cells.From(from), from);
     }
 
     /// <summary>Takes the next sample.</summary>
@@ -107,6 +127,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         (previousMs, previous, suspectMs, suspect) = (state.PreviousMs, state.Previous, state.SuspectMs, state.Suspect);
         (peakRate, beforeReset, coveredMs, anomalies) = (state.PeakRate, state.BeforeReset, state.CoveredMs, [.. state.Anomalies]);
     }
+
+    private long FirstChangeable(long timeMs, in Periods periods) => periods.IndexOf((double.IsNaN(previous) ? timeMs : Math.Min(timeMs, previousMs)) - 1);
 
     private void AddDelta(long timeMs, double amount, double lengthMs, in Periods periods)
     {

@@ -36,7 +36,22 @@ internal struct PeriodCells(long first, double[] values)
 
     public readonly double this[long period] => period >= first && period - first < values.Length ? values[period - first] : double.NaN;
 
-    public readonly PeriodCells Clone() => new(first, [.. values]);
+    /// <summary>Copies the cells before a period from one range, and the other cells from a second range.</summary>
+    public static PeriodCells Join(in PeriodCells earlier, long period, in PeriodCells later)
+    {
+        var head = earlier.Values[..(int)Math.Clamp(period - earlier.First, 0, earlier.Values.Length)];
+        var tail = later.From(period);
+        if (head.IsEmpty) return tail;
+        if (tail.Values.IsEmpty) return new PeriodCells(earlier.First, [.. head]);
+        var joined = new double[tail.First + tail.Values.Length - earlier.First];
+        Array.Fill(joined, double.NaN);
+        head.CopyTo(joined);
+        tail.Values.CopyTo(joined.AsSpan((int)(tail.First - earlier.First)));
+        return new PeriodCells(earlier.First, joined);
+    }
+
+    /// <summary>Copies the cells from a period on.</summary>
+    public readonly PeriodCells From(long period) => new(Math.Max(first, period), values[(int)Math.Clamp(period - first, 0, values.Length)..]);
 
     /// <summary>Returns the cell of a period for writing.</summary>
     /// <param name="keptFrom">Cells before this period are dropped when the range has to grow.</param>

@@ -17,7 +17,12 @@ internal sealed class SampleChunks(SampleBuffers buffers)
     /// <summary>The time of the newest sample, or <see cref="long.MinValue"/> if there is none.</summary>
     public long NewestMs => chunks.Count == 0 ? long.MinValue : last.TimeMs;
 
+    public long OldestMs => chunks[0].First.TimeMs;
+
     public int Count => chunks.Count;
+
+    /// <summary>A stored sample that the caller has marked. It becomes null when that sample is dropped, or when a sample up to it changes.</summary>
+    public Sample? UnchangedThrough { get; set; }
 
     /// <summary>The latest time that the samples of the oldest chunk describe.</summary>
     public long OldestChunkReachMs => chunks[0].ReachMs;
@@ -34,7 +39,11 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         return buffers.Decoded;
     }
 
-    public void RemoveOldestChunk() => chunks.RemoveAt(0);
+    public void RemoveOldestChunk()
+    {
+        chunks.RemoveAt(0);
+        if (chunks.Count == 0 || (UnchangedThrough is { } marked && marked.Compare(chunks[0].First) < 0)) UnchangedThrough = null;
+    }
 
     /// <summary>Adds a sample. The values of a repeat overwrite the stored ones. Returns false if nothing has changed.</summary>
     public bool Add(in Sample sample, ReadOnlySpan<double> values)
@@ -58,8 +67,10 @@ internal sealed class SampleChunks(SampleBuffers buffers)
             (stored[column], isChanged) = (values[column], true);
         }
 
-        if (isChanged) Rewrite(chunk, samples);
-        return isChanged;
+        if (!isChanged) return false;
+        NoteChange(sample);
+        Rewrite(chunk, samples);
+        return true;
     }
 
     /// <summary>Removes a sample that is known to be stored.</summary>
@@ -68,7 +79,27 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         var chunk = ChunkOf(sample);
         var samples = Decode(chunk);
         samples.RemoveAt(samples.Find(sample));
+        NoteChange(sample);
         Rewrite(chunk, samples);
+    }
+
+    /// <summary>The chunk that holds a sample, or that would hold it.</summary>
+    public int ChunkOf(in Sample sample)
+    {
+        var (low, high) = (0, chunks.Count - 1);
+        while (low < high)
+        {
+            var middle = (low + high + 1) / 2;
+            if (chunks[middle].First.Compare(sample) <= 0) low = middle;
+            else high = middle - 1;
+        }
+
+        return low;
+    }
+
+    private void NoteChange(in Sample sample)
+    {
+        if (UnchangedThrough is { } marked && sample.Compare(marked) <= 0) UnchangedThrough = null;
     }
 
     private void StartChunk(in Sample first)
@@ -86,19 +117,6 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         chunk.Length += length;
         chunk.Count++;
         chunk.ReachMs = Math.Max(chunk.ReachMs, buffers.ReachOf(sample, values));
-    }
-
-    private int ChunkOf(in Sample sample)
-    {
-        var (low, high) = (0, chunks.Count - 1);
-        while (low < high)
-        {
-            var middle = (low + high + 1) / 2;
-            if (chunks[middle].First.Compare(sample) <= 0) low = middle;
-            else high = middle - 1;
-        }
-
-        return low;
     }
 
     private void Rewrite(int index, SampleList samples)

@@ -10,7 +10,13 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// <param name="key">The key, or the empty string for the row series.</param>
 internal sealed class SampleTrack(string key, SampleBuffers buffers)
 {
+    // Samples that are this recent are often still out of order, so they are not cached.
+    private const long CacheDelayMs = 10 * 60_000;
+
     private readonly TrackAggregates settled = new(buffers.Layout, isKeyed: key.Length > 0);
+
+    // The aggregators after the recent samples up to Recent.UnchangedThrough. They save a closing period from aggregating all recent samples again.
+    private TrackAggregates? cached;
 
     public string Key => key;
 
@@ -21,7 +27,7 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
 
     public long NewestMs => Math.Max(SettledMs, Recent.NewestMs);
 
-    public long SizeBytes => 200 + Recent.SizeBytes + settled.All.Sum(aggregator => aggregator?.SizeBytes ?? 0);
+    public long SizeBytes => 200 + Recent.SizeBytes + settled.SizeBytes + (cached?.SizeBytes ?? 0);
 
     /// <summary>True if the track contributes nothing to the periods from this time on.</summary>
     public bool EndsBefore(long timeMs) => Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator?.NeededUntilMs >= timeMs);
@@ -33,19 +39,42 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
         while (Recent.Count > 0 && Recent.OldestChunkReachMs < horizonMs)
         {
             var samples = Recent.Decode(0);
-            settled.Add(samples, periods);
             for (var index = 0; index < samples.Count; index++)
+            {
+                settled.Add(samples[index], samples.ValuesOf(index), periods);
                 if (samples[index].Id != 0) forget(samples[index].Id);
+            }
+
             SettledMs = Math.Max(SettledMs, Recent.OldestChunkReachMs);
             Recent.RemoveOldestChunk();
         }
     }
 
-    /// <summary>Returns the aggregators after all samples, with the last values held until the given time. The track does not change.</summary>
+    /// <summary>Returns the aggregators after all samples, with the last values held until the given time.</summary>
     public Aggregator?[] Aggregate(long untilMs, in Periods periods)
     {
-        var all = settled.Clone();
-        for (var chunk = 0; chunk < Recent.Count; chunk++) all.Add(Recent.Decode(chunk), periods);
+        var through = cached is null ? null : Recent.UnchangedThrough;
+        var oldestMs = Recent.Count == 0 ? untilMs : Recent.OldestMs;
+        if (through is null) cached = settled.CloneFrom(oldestMs, periods);
+        else cached!.TrimTo(settled, oldestMs, periods);
+
+        TrackAggregates? all = null;
+        for (var chunk = through is { } last ? Recent.ChunkOf(last) : 0; chunk < Recent.Count; chunk++)
+        {
+            var samples = Recent.Decode(chunk);
+            for (var index = 0; index < samples.Count; index++)
+            {
+                ref readonly var sample = ref samples[index];
+                if (through is { } done && sample.Compare(done) <= 0) continue;
+                if (sample.TimeMs < untilMs - CacheDelayMs) through = sample;
+                else all ??= cached.CloneOnto(settled);
+                (all ?? cached).Add(sample, samples.ValuesOf(index), periods);
+            }
+        }
+
+        all ??= cached.CloneOnto(settled);
+        // A single chunk is aggregated quickly, so its cache would only take memory.
+        (cached, Recent.UnchangedThrough) = (Recent.Count > 1 ? cached : null, through);
         foreach (var aggregator in all.All) aggregator?.HoldUntil(untilMs, periods);
         return all.All;
     }
@@ -53,6 +82,7 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     public void Rebase(in Periods from, in Periods to)
     {
         foreach (var aggregator in settled.All) aggregator?.Rebase(from, to);
+        cached = null;
     }
 
     public TrackState Save(in Periods periods)
@@ -73,39 +103,5 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
         (SettledMs, settled.Activity) = (state.SettledMs, (SamplePhase)state.Activity);
         for (var index = 0; index < storedIndexes.Length; index++)
             if (storedIndexes[index] >= 0) settled.All[index]?.Restore(state.Aggregations[storedIndexes[index]], periods);
-    }
-
-    // The aggregators of one key, by their index in the layout, and whether a transaction is running.
-    private sealed class TrackAggregates(Aggregator?[] all)
-    {
-        public TrackAggregates(SampleLayout layout, bool isKeyed)
-            : this([.. layout.Aggregations.Select(definition => definition.IsKeyed == isKeyed ? new Aggregator(definition, layout) : null)]) { }
-
-        public Aggregator?[] All => all;
-
-        /// <summary>The phase of the last sample that had one.</summary>
-        public SamplePhase Activity { get; set; }
-
-        public TrackAggregates Clone() => new([.. all.Select(aggregator => aggregator?.Clone())]) { Activity = Activity };
-
-        public void Add(SampleList samples, in Periods periods)
-        {
-            for (var index = 0; index < samples.Count; index++)
-            {
-                ref readonly var sample = ref samples[index];
-                var phase = sample.Phase;
-                // A jump of the register before a start, or between a stop and the next start, is not energy.
-                if (phase == SamplePhase.Start && Activity == SamplePhase.None) Interrupt(sample.TimeMs, periods);
-                foreach (var aggregator in all)
-                    aggregator?.Add(sample, samples.ValuesOf(index), phase == SamplePhase.None && Activity == SamplePhase.Stop, periods);
-                if (phase is SamplePhase.Stop or SamplePhase.End) Interrupt(sample.TimeMs, periods);
-                if (phase != SamplePhase.None) Activity = phase == SamplePhase.End ? SamplePhase.None : phase;
-            }
-        }
-
-        private void Interrupt(long timeMs, in Periods periods)
-        {
-            foreach (var aggregator in all) aggregator?.Interrupt(timeMs, periods);
-        }
     }
 }

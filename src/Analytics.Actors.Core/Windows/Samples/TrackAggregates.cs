@@ -1,0 +1,44 @@
+namespace Analytics.Actors.Core.Windows.Samples;
+
+/// <summary>The aggregators of one key, by their index in the layout, and whether a transaction is running.</summary>
+internal sealed class TrackAggregates(Aggregator?[] all)
+{
+    public TrackAggregates(SampleLayout layout, bool isKeyed)
+        : this([.. layout.Aggregations.Select(definition => definition.IsKeyed == isKeyed ? new Aggregator(definition, layout) : null)]) { }
+
+    public Aggregator?[] All => all;
+
+    /// <summary>The phase of the last sample that had one.</summary>
+    public SamplePhase Activity { get; set; }
+
+    public long SizeBytes => all.Sum(aggregator => aggregator?.SizeBytes ?? 0);
+
+    /// <summary>Copies the aggregators without the periods that samples from this time on cannot change.</summary>
+    public TrackAggregates CloneFrom(long timeMs, Periods periods) =>
+        new(Array.ConvertAll(all, aggregator => aggregator?.CloneFrom(timeMs, periods))) { Activity = Activity };
+
+    /// <summary>Copies the aggregators, and takes the periods that <see cref="CloneFrom"/> has left out from the original.</summary>
+    public TrackAggregates CloneOnto(TrackAggregates original) =>
+        new([.. all.Select((aggregator, index) => aggregator?.CloneOnto(original.All[index]!))]) { Activity = Activity };
+
+    /// <summary>Drops the periods whose values are final in the original, whose next sample is not before this time.</summary>
+    public void TrimTo(TrackAggregates original, long timeMs, in Periods periods)
+    {
+        for (var index = 0; index < all.Length; index++) all[index]?.TrimTo(original.All[index]!, timeMs, periods);
+    }
+
+    public void Add(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
+    {
+        var phase = sample.Phase;
+        // A jump of the register before a start, or between a stop and the next start, is not energy.
+        if (phase == SamplePhase.Start && Activity == SamplePhase.None) Interrupt(sample.TimeMs, periods);
+        foreach (var aggregator in all) aggregator?.Add(sample, values, phase == SamplePhase.None && Activity == SamplePhase.Stop, periods);
+        if (phase is SamplePhase.Stop or SamplePhase.End) Interrupt(sample.TimeMs, periods);
+        if (phase != SamplePhase.None) Activity = phase == SamplePhase.End ? SamplePhase.None : phase;
+    }
+
+    private void Interrupt(long timeMs, in Periods periods)
+    {
+        foreach (var aggregator in all) aggregator?.Interrupt(timeMs, periods);
+    }
+}
