@@ -7,14 +7,15 @@ namespace Analytics.Actors.Core.Pipeline;
 internal static class OcppPresets
 {
     public const string ChargerField = "charger";
-    private const double DefaultMaxPowerKw = 1_000;
+    public const double DefaultMaxPowerKw = 1_000;
 
     private static readonly Dictionary<OcppView, JsonElement> Defaults = new()
     {
         [OcppView.Power] = JsonElement.Parse("""
             { "time": "sendTime", "period": "1h", "window": 168, "shape": { "kind": "grid", "times": "sendTime", "keys": "gunNo", "series": [
               { "from": "energyKwh", "as": "outputPowerPerGunAvg", "kind": "counter", "aggregate": "rate" },
-              { "from": "powerKw", "as": "outputPowerPerGunMax", "kind": "gauge", "aggregate": "max" } ] } }
+              { "from": "powerKw", "as": "outputPowerPerGunMax", "kind": "gauge", "aggregate": "max" },
+              { "from": "intervalKwh", "kind": "delta", "aggregate": "rate" } ] } }
             """),
         [OcppView.Sessions] = JsonElement.Parse("""{ "mode": "second", "window": 2, "shape": { "kind": "orders", "member": "car_order" } }"""),
         [OcppView.Status] = JsonElement.Parse("""
@@ -50,12 +51,14 @@ internal static class OcppPresets
             StationPaths = [ChargerField],
             IncludesIdTag = section.Find("idTag")?.Flag() ?? topic.Fields.Any(field => field.Source == "idTag"),
         };
-        if (topic is not { Ocpp: OcppView.Power, Grid: { KeyedSeries: [{ Sampling: not null } energy, { Sampling: not null } power] } grid }) return topic;
+        if (topic is not { Ocpp: OcppView.Power, Grid: { } grid }) return topic;
+        if (grid.KeyedSeries is not [{ Sampling: not null } energy, { Sampling: not null } power, { Sampling: not null } interval]) return topic;
 
+        // A period takes its mean from the register, else from interval energy, else from power samples.
         energy = energy with { Numbers = new NumberRules(null, section.Find("maxPower")?.Number(1, 1_000_000) ?? DefaultMaxPowerKw, [], 1) };
-        var meanPower = With(power, SeriesAggregate.Mean, null);
-        var peakRate = With(energy, SeriesAggregate.Max, meanPower);
-        return topic with { Grid = grid with { KeyedSeries = [With(energy, SeriesAggregate.Rate, meanPower), With(power, SeriesAggregate.Max, peakRate)] } };
+        var withoutRegister = With(interval, SeriesAggregate.Rate, With(power, SeriesAggregate.Mean, null));
+        var peak = With(power, SeriesAggregate.Max, With(energy, SeriesAggregate.Max, withoutRegister));
+        return topic with { Grid = grid with { KeyedSeries = [With(energy, SeriesAggregate.Rate, withoutRegister), peak] } };
     }
 
     private static FieldSelection With(FieldSelection series, SeriesAggregate aggregate, FieldSelection? fallback) =>

@@ -4,77 +4,86 @@ using Analytics.Actors.Core.Records.Json;
 
 namespace Analytics.Actors.Core.Records.Ocpp;
 
-/// <summary>Reduces a list of OCPP meter values to one energy register and one power per time. The instance is reused.</summary>
-/// <remarks>A total is preferred to the sum of the phases, the outlet to other locations, and a current reading to one from the transaction's start.</remarks>
+/// <summary>Reduces a list of OCPP meter values to one <see cref="MeterReading"/> per time. The instance is reused.</summary>
+/// <remarks>A total is preferred to the sum of the phases, the outlet to other locations, and a current reading to one from the transaction's start.
+/// An invalid value is left out, because its message may also start or stop a transaction.</remarks>
 internal sealed class MeterValueReader
 {
-    private const int Phases = 3, Energy = 0, Power = Phases + 1, Slots = 2 * (Phases + 1);
+    private const int Phases = 3, Energy = 0, Power = Phases + 1, Interval = 2 * (Phases + 1), Slots = 3 * (Phases + 1);
     private const int BeginRank = 1, CurrentRank = 3;
 
-    // For the energy and then for the power: the total and the three phases, each with the rank of the sampled value that it came from.
+    // For each measurand: the total and the three phases, each with the rank of the sampled value that it came from.
     private readonly (double Value, int Rank)[] element = new (double, int)[Slots], merged = new (double, int)[Slots];
-    private bool hasCurrentValue;
+    private bool hasCurrentValue, isClockAligned;
 
     /// <summary>Reads the list at which the reader stands. A reading without a time gets <see cref="long.MinValue"/>.</summary>
-    public void Read(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, List<MeterReading> into)
+    public void Read(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, OcppMessage into)
     {
         if (reader.TokenType == JsonTokenType.Null) return;
-        if (reader.TokenType != JsonTokenType.StartArray) throw new OcppFormatException("The meter values are not a list.");
-        long? mergedMs = null;
-        while (reader.NextObject())
+        // Some chargers send a single meter value without the list.
+        var isList = reader.TokenType == JsonTokenType.StartArray;
+        if (!isList && reader.TokenType != JsonTokenType.StartObject) throw new OcppFormatException("The meter values are not a list.");
+        Array.Clear(merged);
+        var (mergedMs, isMergedAligned) = ((long?)null, false);
+        while (isList ? reader.NextObject() : reader.TokenType == JsonTokenType.StartObject)
         {
-            var timeMs = ReadElement(ref reader, json) ?? long.MinValue;
+            if (ReadElement(ref reader, json, into) is not { } timeMs) continue;
             // Some chargers send each phase or measurand as its own element with the same time.
-            if (timeMs != mergedMs) Flush(mergedMs, into);
-            mergedMs = timeMs;
+            if (timeMs != mergedMs && mergedMs is { } previousMs) Flush(previousMs, isMergedAligned, into);
+            (mergedMs, isMergedAligned) = (timeMs, isClockAligned || (isMergedAligned && timeMs == mergedMs));
             for (var slot = 0; slot < Slots; slot++)
                 if (element[slot].Rank > merged[slot].Rank) merged[slot] = element[slot];
         }
 
-        Flush(mergedMs, into);
+        if (mergedMs is { } lastMs) Flush(lastMs, isMergedAligned, into);
     }
 
-    private void Flush(long? timeMs, List<MeterReading> into)
+    private void Flush(long timeMs, bool isAligned, OcppMessage into)
     {
-        if (timeMs is { } known) into.Add(new MeterReading(known, Total(Energy), Math.Max(0, Total(Power))));
+        into.Readings.Add(new MeterReading(timeMs, Total(Energy), Math.Max(0, Total(Power)), Math.Max(0, Total(Interval)), isAligned));
         Array.Clear(merged);
     }
 
+    // Some chargers fill in the phases and leave the total at 0.
     private double Total(int first)
     {
-        var (sum, rank) = (0.0, 0);
+        var (sum, rank, total) = (0.0, 0, merged[first]);
         foreach (var phase in merged.AsSpan(first + 1, Phases)) (sum, rank) = (sum + phase.Value, Math.Max(rank, phase.Rank));
-        return merged[first].Rank > 0 && merged[first].Rank >= rank ? merged[first].Value : rank > 0 ? Math.Round(sum, 9) : double.NaN;
+        var usesTotal = total.Rank > rank || (total.Rank == rank && total.Value != 0);
+        return usesTotal ? total.Value : rank > 0 ? Math.Round(sum, 9) : double.NaN;
     }
 
-    private long? ReadElement(ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    // Returns null if the time is invalid.
+    private long? ReadElement(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, OcppMessage into)
     {
         Array.Clear(element);
-        hasCurrentValue = false;
-        long? timeMs = null;
+        hasCurrentValue = isClockAligned = false;
+        var (timeMs, badTime) = ((long?)null, (string?)null);
         while (reader.NextField(out var name))
         {
-            if (name.SequenceEqual("timestamp"u8)) timeMs = reader.Time(json);
-            else if (!name.SequenceEqual("sampledValue"u8) || reader.TokenType != JsonTokenType.StartArray) reader.Skip();
-            else while (reader.NextObject()) ReadSampledValue(ref reader);
+            if (name.SequenceEqual("timestamp"u8)) badTime = reader.TryTime(json, out timeMs);
+            else if (!name.SequenceEqual("sampledValue"u8)) reader.Skip();
+            else if (reader.TokenType == JsonTokenType.StartObject) ReadSampledValue(ref reader, into);
+            else if (reader.TokenType == JsonTokenType.StartArray) while (reader.NextObject()) ReadSampledValue(ref reader, into);
         }
 
         // Some chargers repeat the register of the transaction's start in every message. It is not a reading of that time.
         for (var slot = 0; slot < Slots; slot++)
             if (hasCurrentValue && element[slot].Rank < CurrentRank) element[slot] = default;
-        return timeMs;
+        into.Problem ??= badTime;
+        return badTime is null ? timeMs ?? long.MinValue : null;
     }
 
-    private void ReadSampledValue(ref Utf8JsonReader reader)
+    private void ReadSampledValue(ref Utf8JsonReader reader, OcppMessage into)
     {
-        ReadOnlySpan<byte> value = default, unit = default;
-        var (first, phase, rank, multiplier, isOutlet, isSigned) = (Energy, 0, CurrentRank, 0, true, false);
+        ReadOnlySpan<byte> value = default, unit = default, context = default;
+        var (first, phase, multiplier, isOutlet, isSigned) = (Energy, 0, 0, true, false);
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("value"u8)) value = reader.Scalar();
             else if (name.SequenceEqual("measurand"u8)) first = SlotOf(reader.Scalar());
             else if (name.SequenceEqual("unit"u8)) unit = reader.Scalar();
-            else if (name.SequenceEqual("context"u8)) rank = reader.Scalar().SequenceEqual("Transaction.Begin"u8) ? BeginRank : CurrentRank;
+            else if (name.SequenceEqual("context"u8)) context = reader.Scalar();
             else if (name.SequenceEqual("phase"u8)) phase = PhaseOf(reader.Scalar());
             else if (name.SequenceEqual("location"u8)) isOutlet = reader.Scalar() is var location && (location.IsEmpty || location.SequenceEqual("Outlet"u8));
             else if (name.SequenceEqual("format"u8)) isSigned = reader.Scalar().SequenceEqual("SignedData"u8);
@@ -82,13 +91,28 @@ internal sealed class MeterValueReader
             else reader.Skip();
         }
 
-        hasCurrentValue |= rank == CurrentRank;
+        var isBegin = context.SequenceEqual("Transaction.Begin"u8);
+        hasCurrentValue |= !isBegin;
         if (first < 0 || phase < 0 || isSigned || value.IsEmpty) return;
-        var number = OcppValues.Number(value);
-        if (double.IsNaN(number)) throw new OcppFormatException($"The sampled value \"{JsonText.Display(value)}\" is not a number.");
-        if (isOutlet) rank++;
-        if (rank > element[first + phase].Rank) element[first + phase] = (OcppValues.Scale(number, multiplier + ExponentOf(unit)), rank);
+        var (number, exponent) = (OcppValues.Number(value), ExponentOf(unit));
+        if (double.IsNaN(number) || exponent is null)
+        {
+            into.Problem ??= ProblemOf(value, exponent is null ? unit : default);
+            return;
+        }
+
+        var (scaled, rank) = (OcppValues.Scale(number, multiplier + exponent.Value), (isBegin ? BeginRank : CurrentRank) + (isOutlet ? 1 : 0));
+        if (isBegin && first + phase == Energy && (isOutlet || double.IsNaN(into.BeginKwh))) into.BeginKwh = scaled;
+        if (rank <= element[first + phase].Rank) return;
+        element[first + phase] = (scaled, rank);
+        if (first == Interval) isClockAligned = context.SequenceEqual("Sample.Clock"u8);
     }
+
+    // A signed value in the Open Charge Metering Format often lacks its format field. "NaN" stands for a meter that did not answer.
+    private static string? ProblemOf(ReadOnlySpan<byte> value, ReadOnlySpan<byte> wrongUnit) =>
+        !wrongUnit.IsEmpty ? $"The unit \"{JsonText.Display(wrongUnit)}\" is not a unit of active energy or power."
+        : value.StartsWith("OCMF|"u8) || Ascii.EqualsIgnoreCase(value, "NaN"u8) ? null
+        : $"The sampled value \"{JsonText.Display(value)}\" is not a number.";
 
     private static ReadOnlySpan<byte> ReadUnit(scoped ref Utf8JsonReader reader, out int multiplier)
     {
@@ -97,7 +121,7 @@ internal sealed class MeterValueReader
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("unit"u8)) unit = reader.Scalar();
-            else if (name.SequenceEqual("multiplier"u8) && OcppValues.Number(reader.Scalar()) is >= -30 and <= 30 and var number) multiplier = (int)number;
+            else if (name.SequenceEqual("multiplier"u8)) multiplier = (int)Math.Clamp(OcppValues.Number(reader.Scalar()), -99, 99);
             else reader.Skip();
         }
 
@@ -106,7 +130,9 @@ internal sealed class MeterValueReader
 
     // The default measurand is the import register. Export registers and all other measurands are not used.
     private static int SlotOf(ReadOnlySpan<byte> measurand) =>
-        measurand.IsEmpty || measurand.SequenceEqual("Energy.Active.Import.Register"u8) ? Energy : measurand.SequenceEqual("Power.Active.Import"u8) ? Power : -1;
+        measurand.IsEmpty || measurand.SequenceEqual("Energy.Active.Import.Register"u8) ? Energy
+        : measurand.SequenceEqual("Power.Active.Import"u8) ? Power
+        : measurand.SequenceEqual("Energy.Active.Import.Interval"u8) ? Interval : -1;
 
     // Values of the neutral conductor and between two phases are not part of the sum.
     private static int PhaseOf(ReadOnlySpan<byte> phase) => phase switch
@@ -116,10 +142,9 @@ internal sealed class MeterValueReader
         _ => -1,
     };
 
-    // The power of ten that converts the unit to kWh or kW. The default unit is Wh or W.
-    private static int ExponentOf(ReadOnlySpan<byte> unit) =>
+    // The power of ten that converts the unit to kWh or kW, or null. The default unit is Wh or W.
+    private static int? ExponentOf(ReadOnlySpan<byte> unit) =>
         unit.IsEmpty || Ascii.EqualsIgnoreCase(unit, "Wh"u8) || Ascii.EqualsIgnoreCase(unit, "W"u8) ? -3
         : Ascii.EqualsIgnoreCase(unit, "kWh"u8) || Ascii.EqualsIgnoreCase(unit, "kW"u8) ? 0
-        : unit.SequenceEqual("MWh"u8) || unit.SequenceEqual("MW"u8) ? 3
-        : throw new OcppFormatException($"The unit \"{JsonText.Display(unit)}\" is not a unit of active energy or power.");
+        : unit.SequenceEqual("MWh"u8) || unit.SequenceEqual("MW"u8) ? 3 : null;
 }

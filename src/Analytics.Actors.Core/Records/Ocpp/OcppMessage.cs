@@ -1,16 +1,30 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
 namespace Analytics.Actors.Core.Records.Ocpp;
 
-/// <summary>The OCPP messages that the views use. <see cref="Other"/> is any other call or error.</summary>
+/// <summary>The OCPP messages that the views use. <see cref="Other"/> is any other call, or an error about a result.</summary>
 internal enum OcppAction
 {
-    Other, Result, Heartbeat, BootNotification, MeterValues, StartTransaction, StopTransaction, TransactionEvent, StatusNotification, NotifyEvent,
+    Other, Error, Result, Heartbeat, BootNotification, MeterValues, StartTransaction, StopTransaction, TransactionEvent, StatusNotification, NotifyEvent,
 }
 
 /// <summary>The <c>eventType</c> of an OCPP 2 transaction event.</summary>
 internal enum TransactionEventType { Updated, Started, Ended }
 
-/// <summary>The energy register and the power of one <c>meterValue</c>. NaN means that the value is absent.</summary>
-internal readonly record struct MeterReading(long TimeMs, double EnergyKwh, double PowerKw);
+/// <summary>The values of one <c>meterValue</c>. NaN means that the value is absent.</summary>
+/// <param name="EnergyKwh">The import register.</param>
+/// <param name="IntervalKwh">The energy of the interval that ends at this time.</param>
+/// <param name="IsClockAligned">True if the interval belongs to the clock-aligned series.</param>
+internal readonly record struct MeterReading(
+    long TimeMs, double EnergyKwh = double.NaN, double PowerKw = double.NaN, double IntervalKwh = double.NaN, bool IsClockAligned = false)
+{
+    public bool HasRegister => !double.IsNaN(EnergyKwh);
+    public bool HasValue => HasRegister || !double.IsNaN(PowerKw) || !double.IsNaN(IntervalKwh);
+}
+
+/// <summary>The <c>AvailabilityState</c> of a connector from a <c>NotifyEvent</c>, which replaces <c>StatusNotification</c> in OCPP 2.1.</summary>
+internal readonly record struct ConnectorEvent(int Evse, int Connector, string Status, long? TimeMs);
 
 /// <summary>A fault of a component, or its end, from an OCPP 2 <c>NotifyEvent</c>.</summary>
 /// <param name="Evse">0 for the charger itself.</param>
@@ -19,16 +33,22 @@ internal readonly record struct ComponentEvent(int Evse, string Component, bool 
 /// <summary>The fields of one OCPP-J message that the views use, for all versions. The instance is reused for the next message.</summary>
 internal sealed class OcppMessage
 {
+    private readonly char[] transactionId = new char[OcppValues.TextBytesMax];
+    private int transactionIdLength;
+
     public OcppAction Action { get; set; }
 
-    /// <summary>The message id. It is read only for <c>StartTransaction</c> and for results that name a transaction.</summary>
+    /// <summary>The message id. It is read only for <c>StartTransaction</c>, for errors, and for results that name a transaction.</summary>
     public string MessageId { get; set; } = "";
 
     /// <summary>The connector in OCPP 1.6, or the EVSE in OCPP 2. 0 is the charger as a whole.</summary>
     public int? Gun { get; set; }
 
-    /// <summary>Empty if the message names no transaction.</summary>
-    public string TransactionId { get; set; } = "";
+    /// <summary>The connector within the EVSE in OCPP 2. It is null in OCPP 1.6.</summary>
+    public int? Connector { get; set; }
+
+    /// <summary>Empty if the message names no transaction. It is a span, so that a meter value allocates nothing.</summary>
+    public ReadOnlySpan<char> TransactionId => transactionId.AsSpan(0, transactionIdLength);
     public TransactionEventType EventType { get; set; }
 
     /// <summary>The charger's time of the message.</summary>
@@ -39,19 +59,51 @@ internal sealed class OcppMessage
 
     /// <summary>The value of <c>meterStart</c> or <c>meterStop</c>, or NaN.</summary>
     public double MeterKwh { get; set; }
+
+    /// <summary>The register in a sampled value with the context <c>Transaction.Begin</c>, or NaN.</summary>
+    public double BeginKwh { get; set; }
+
+    /// <summary>Why a meter value was left out, or null. The rest of the message is valid.</summary>
+    public string? Problem { get; set; }
     public string IdTag { get; set; } = "";
     public string Status { get; set; } = "";
     public string ErrorCode { get; set; } = "";
     public string StopReason { get; set; } = "";
     public List<MeterReading> Readings { get; } = [];
     public List<ComponentEvent> Events { get; } = [];
+    public List<ConnectorEvent> Statuses { get; } = [];
+
+    /// <summary>The time of the message or of its newest reading, or <see cref="long.MinValue"/>.</summary>
+    public long NewestMs
+    {
+        get
+        {
+            var newestMs = TimeMs ?? long.MinValue;
+            foreach (var reading in Readings) newestMs = Math.Max(newestMs, reading.TimeMs);
+            return newestMs;
+        }
+    }
+
+    public void SetTransactionId(ReadOnlySpan<byte> id) => transactionIdLength = Encoding.UTF8.GetChars(id, transactionId);
+
+    /// <summary>Adds an offset to all times, and sorts the readings. A reading without a time gets the time of the message or of its record.</summary>
+    public void ShiftTimes(long offsetMs, long recordMs)
+    {
+        TimeMs = (TimeMs ?? (NewestMs is > long.MinValue and var newestMs ? newestMs : null)) + offsetMs;
+        var readings = CollectionsMarshal.AsSpan(Readings);
+        foreach (ref var reading in readings)
+            reading = reading with { TimeMs = reading.TimeMs == long.MinValue ? TimeMs ?? recordMs : reading.TimeMs + offsetMs };
+        if (readings.Length > 1) readings.Sort(static (left, right) => left.TimeMs.CompareTo(right.TimeMs));
+    }
 
     public void Clear()
     {
         (Action, Gun, EventType, TimeMs, CurrentTimeMs, MeterKwh) = (OcppAction.Other, null, TransactionEventType.Updated, null, null, double.NaN);
-        MessageId = TransactionId = IdTag = Status = ErrorCode = StopReason = "";
+        (Connector, BeginKwh, Problem, transactionIdLength) = (null, double.NaN, null, 0);
+        MessageId = IdTag = Status = ErrorCode = StopReason = "";
         Readings.Clear();
         Events.Clear();
+        Statuses.Clear();
     }
 }
 

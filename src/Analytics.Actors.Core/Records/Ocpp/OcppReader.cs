@@ -45,11 +45,14 @@ internal sealed class OcppReader
         if (type is not (>= Call and <= Send) || !reader.Read() || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
             throw new OcppFormatException("The value is not an OCPP-J frame such as [2, \"id\", \"MeterValues\", {...}].");
         var id = reader;
-        if (type is >= CallError and < Send) return;
+        if (type == CallError) (Message.Action, Message.MessageId) = (OcppAction.Error, id.Text());
+        if (type is not (Call or CallResult or Send)) return;
         Message.Action = type == CallResult ? OcppAction.Result : reader.Read() ? ActionOf(reader.Scalar()) : OcppAction.Other;
         if (Message.Action is OcppAction.Other or OcppAction.Heartbeat or OcppAction.BootNotification) return;
 
-        if (reader.Read() && reader.TokenType == JsonTokenType.StartObject) ReadPayload(ref reader, frame);
+        // Some gateways add the action to a result.
+        if (reader.Read() && type == CallResult && reader.TokenType == JsonTokenType.String) reader.Read();
+        if (reader.TokenType == JsonTokenType.StartObject) ReadPayload(ref reader, frame);
         else if (type != CallResult) throw new OcppFormatException($"The payload of the {Message.Action} message is not an object.");
         if (Message.Action == OcppAction.StartTransaction || (type == CallResult && Message.TransactionId.Length > 0)) Message.MessageId = id.Text();
     }
@@ -69,10 +72,10 @@ internal sealed class OcppReader
         while (reader.NextField(out var name))
         {
             var isObject = reader.TokenType == JsonTokenType.StartObject;
-            if (name.SequenceEqual("transactionId"u8)) message.TransactionId = TransactionIdOf(ref reader);
+            if (name.SequenceEqual("transactionId"u8)) message.SetTransactionId(KnownId(reader.ShortScalar()));
             else if (name.SequenceEqual("currentTime"u8)) message.CurrentTimeMs = reader.Time(json);
             else if (message.Action == OcppAction.Result) reader.Skip();
-            else if (name.SequenceEqual("meterValue"u8) || name.SequenceEqual("transactionData"u8)) meterValues.Read(ref reader, json, message.Readings);
+            else if (name.SequenceEqual("meterValue"u8) || name.SequenceEqual("transactionData"u8)) meterValues.Read(ref reader, json, message);
             else if (name.SequenceEqual("connectorId"u8)) connector = reader.GunNumber();
             else if (name.SequenceEqual("evseId"u8)) message.Gun = reader.GunNumber();
             else if (name.SequenceEqual("timestamp"u8) || name.SequenceEqual("generatedAt"u8)) message.TimeMs = reader.Time(json);
@@ -82,21 +85,21 @@ internal sealed class OcppReader
             else if (name.SequenceEqual("errorCode"u8)) message.ErrorCode = reader.Text();
             else if (name.SequenceEqual("reason"u8)) message.StopReason = reader.Text();
             else if (name.SequenceEqual("idTag"u8)) message.IdTag = reader.Text();
-            else if (isObject && name.SequenceEqual("evse"u8)) message.Gun = ReadEvse(ref reader);
+            else if (isObject && name.SequenceEqual("evse"u8)) (message.Gun, connector) = ReadEvse(ref reader);
             else if (isObject && (name.SequenceEqual("transactionInfo"u8) || name.SequenceEqual("idToken"u8))) ReadTransactionInfo(ref reader);
             else if (name.SequenceEqual("eventData"u8) && reader.TokenType == JsonTokenType.StartArray) ReadEvents(ref reader, json);
             else reader.Skip();
         }
 
         // In OCPP 2, the connectors of one EVSE exclude each other, so the EVSE is the gun.
-        message.Gun ??= connector;
+        (message.Gun, message.Connector) = message.Gun is null ? (connector, null) : (message.Gun, connector);
     }
 
     private void ReadTransactionInfo(ref Utf8JsonReader reader)
     {
         while (reader.NextField(out var name))
         {
-            if (name.SequenceEqual("transactionId"u8)) Message.TransactionId = reader.Text();
+            if (name.SequenceEqual("transactionId"u8)) Message.SetTransactionId(reader.ShortScalar());
             else if (name.SequenceEqual("stoppedReason"u8)) Message.StopReason = reader.Text();
             else if (name.SequenceEqual("idToken"u8)) Message.IdTag = reader.Text();
             else reader.Skip();
@@ -107,17 +110,23 @@ internal sealed class OcppReader
     {
         while (reader.NextObject())
         {
-            var (component, variable, evse, value, isAlert, isCleared, timeMs) = ("", "", 0, "", false, false, (long?)null);
+            var (component, variable, evse, connector, value, isAlert, isCleared, timeMs) = ("", "", 0, 0, "", false, false, (long?)null);
             while (reader.NextField(out var name))
             {
                 var isObject = reader.TokenType == JsonTokenType.StartObject;
-                if (isObject && name.SequenceEqual("component"u8)) (component, evse) = ReadNamed(ref reader);
+                if (isObject && name.SequenceEqual("component"u8)) (component, evse, connector) = ReadNamed(ref reader);
                 else if (isObject && name.SequenceEqual("variable"u8)) variable = ReadNamed(ref reader).Name;
                 else if (name.SequenceEqual("actualValue"u8)) value = Encoding.UTF8.GetString(reader.Scalar());
                 else if (name.SequenceEqual("trigger"u8)) isAlert = reader.Scalar().SequenceEqual("Alerting"u8);
                 else if (name.SequenceEqual("cleared"u8) && !isObject) isCleared = reader.TokenType == JsonTokenType.True;
                 else if (name.SequenceEqual("timestamp"u8)) timeMs = reader.Time(json);
                 else reader.Skip();
+            }
+
+            if (variable == "AvailabilityState" && component is "Connector" or "EVSE" or "ChargingStation" && value.Length is > 0 and <= 64)
+            {
+                Message.Statuses.Add(new ConnectorEvent(evse, connector, value, timeMs));
+                continue;
             }
 
             var isFlag = variable is "Problem" or "Tripped" or "Overload" or "Fallback";
@@ -127,45 +136,47 @@ internal sealed class OcppReader
         }
     }
 
-    private static (string Name, int Evse) ReadNamed(ref Utf8JsonReader reader)
+    private static (string Name, int Evse, int Connector) ReadNamed(ref Utf8JsonReader reader)
     {
-        var (text, evse) = ("", 0);
+        var (text, evse) = ("", default((int? Id, int? Connector)));
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("name"u8)) text = reader.Text();
-            else if (name.SequenceEqual("evse"u8) && reader.TokenType == JsonTokenType.StartObject) evse = ReadEvse(ref reader) ?? 0;
+            else if (name.SequenceEqual("evse"u8) && reader.TokenType == JsonTokenType.StartObject) evse = ReadEvse(ref reader);
             else reader.Skip();
         }
 
-        return (text, evse);
+        return (text, evse.Id ?? 0, evse.Connector ?? 0);
     }
 
-    private static int? ReadEvse(ref Utf8JsonReader reader)
+    private static (int? Id, int? Connector) ReadEvse(ref Utf8JsonReader reader)
     {
-        int? id = null;
+        int? id = null, connector = null;
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("id"u8)) id = reader.GunNumber();
+            else if (name.SequenceEqual("connectorId"u8)) connector = reader.GunNumber();
             else reader.Skip();
         }
 
-        return id;
+        return (id, connector);
     }
 
     // OCPP 1.6 chargers send -1 or 0 for a transaction whose id they have not received.
-    private static string TransactionIdOf(ref Utf8JsonReader reader) => reader.Text() is var id && id is "-1" or "0" ? "" : id;
+    private static ReadOnlySpan<byte> KnownId(ReadOnlySpan<byte> id) => id.SequenceEqual("-1"u8) || id.SequenceEqual("0"u8) ? [] : id;
 
     private static double KwhOf(ReadOnlySpan<byte> wh) => OcppValues.Scale(OcppValues.Number(wh), -3);
 
     private static TransactionEventType EventTypeOf(ReadOnlySpan<byte> name) =>
-        name.SequenceEqual("Started"u8) ? TransactionEventType.Started : name.SequenceEqual("Ended"u8) ? TransactionEventType.Ended : TransactionEventType.Updated;
+        name.SequenceEqual("Started"u8) ? TransactionEventType.Started
+        : name.SequenceEqual("Ended"u8) ? TransactionEventType.Ended : TransactionEventType.Updated;
 
     private string? FindMissingField() => Message switch
     {
         { Action: OcppAction.StartTransaction or OcppAction.StatusNotification, Gun: null } => "connectorId or evseId",
-        { Action: OcppAction.MeterValues, Gun: null, TransactionId: "" } => "connectorId or evseId",
+        { Action: OcppAction.MeterValues, Gun: null, TransactionId.IsEmpty: true } => "connectorId or evseId",
         { Action: OcppAction.StatusNotification, Status: "" } => "status",
-        { Action: OcppAction.TransactionEvent, TransactionId: "" } => "transactionInfo.transactionId",
+        { Action: OcppAction.TransactionEvent, TransactionId.IsEmpty: true } => "transactionInfo.transactionId",
         _ => null,
     };
 }

@@ -10,7 +10,8 @@ namespace Analytics.Actors.Core.Records.Ocpp;
 /// <summary>Reads the scalar values of OCPP messages. Chargers write numbers as strings and the reverse, so both forms are accepted.</summary>
 internal static class OcppValues
 {
-    private const int TextBytesMax = 512;
+    public const int TextBytesMax = 512;
+    private const int LocalTimeBytes = 19;
 
     /// <summary>Moves to the value of the next field of an object. Returns false at the end of the object.</summary>
     public static bool NextField(this scoped ref Utf8JsonReader reader, out ReadOnlySpan<byte> name)
@@ -36,9 +37,10 @@ internal static class OcppValues
         return [];
     }
 
-    public static string Text(this ref Utf8JsonReader reader) => reader.Scalar() is { Length: <= TextBytesMax } text
-        ? Encoding.UTF8.GetString(text)
-        : throw new OcppFormatException($"A string is longer than {TextBytesMax} bytes.");
+    public static ReadOnlySpan<byte> ShortScalar(this scoped ref Utf8JsonReader reader) =>
+        reader.Scalar() is { Length: <= TextBytesMax } text ? text : throw new OcppFormatException($"A string is longer than {TextBytesMax} bytes.");
+
+    public static string Text(this ref Utf8JsonReader reader) => Encoding.UTF8.GetString(reader.ShortScalar());
 
     /// <summary>Returns NaN if the value is not a finite number.</summary>
     public static double Number(ReadOnlySpan<byte> text)
@@ -55,16 +57,26 @@ internal static class OcppValues
             : throw new OcppFormatException($"The connector or EVSE \"{JsonText.Display(text)}\" is not an integer from 0 to 10000.");
     }
 
-    /// <summary>OCPP times are in UTC unless they have an offset.</summary>
-    public static long? Time(this ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
+    /// <summary>Returns null if the charger has no time. OCPP times are in UTC unless they have an offset.</summary>
+    public static long? Time(this ref Utf8JsonReader reader, ReadOnlySpan<byte> json) =>
+        reader.TryTime(json, out var timeMs) is { } problem ? throw new OcppFormatException(problem) : timeMs;
+
+    /// <summary>Returns null, or why the value is not a time.</summary>
+    public static string? TryTime(this ref Utf8JsonReader reader, ReadOnlySpan<byte> json, out long? timeMs)
     {
         var start = (int)reader.TokenStartIndex;
         reader.Skip();
         var written = json[start..(int)reader.BytesConsumed];
-        if (EventTime.TryRead(written, LocalClock.Utc, out var timeMs)) return timeMs;
-        // A clock that was never set starts in 1970, which the general parser does not accept.
-        if (reader.TokenType == JsonTokenType.String && reader.TryGetDateTime(out var early) && early.Year < 2000) return 0;
-        return EventTime.IsNone(written) ? null : throw new OcppFormatException($"The time {JsonText.Display(written)} is not valid.");
+        timeMs = EventTime.TryRead(written, LocalClock.Utc, out var readMs) ? readMs : null;
+        // A clock that was never set counts from 1970, which the general parser does not accept. An offset does not matter for such a clock.
+        if (timeMs is null && reader.TokenType == JsonTokenType.String && reader.ValueSpan.Length >= LocalTimeBytes
+            && Utf8Parser.TryParse([.. reader.ValueSpan[..LocalTimeBytes], .. ".0000000"u8], out DateTime early, out _, 'O') && early.Year < 2000)
+        {
+            timeMs = early > DateTime.UnixEpoch ? (long)(early - DateTime.UnixEpoch).TotalMilliseconds : null;
+            return null;
+        }
+
+        return timeMs is not null || EventTime.IsNone(written) ? null : $"The time {JsonText.Display(written)} is not valid.";
     }
 
     /// <summary>Multiplies by a power of ten. Division keeps a decimal such as 1234 Wh = 1.234 kWh as short as it was written.</summary>

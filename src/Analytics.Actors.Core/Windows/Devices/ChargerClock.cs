@@ -30,6 +30,14 @@ internal static class ChargerClock
         return offsetMs;
     }
 
+    /// <summary>Forgets the offset of a clock that was never set, because a reboot restarts such a clock. Returns true if the state has changed.</summary>
+    public static bool Reboot(ChargerState state)
+    {
+        if (state.ClockOffsetMs < 365 * DayMs) return false;
+        state.ClockOffsetMs = 0;
+        return true;
+    }
+
     /// <summary>True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.</summary>
     public static bool IsSendingBacklog(ChargerState state, long recordMs) =>
         recordMs - state.BacklogMinuteMs < 2 * MinuteMs && recordMs - state.NewestHourMs > 2 * HourMs;
@@ -43,6 +51,6 @@ internal static class ChargerClock
     private static long Rounded(long offsetMs)
     {
         var nearestMs = LocalClock.Floor(offsetMs + ZoneStepMs / 2, ZoneStepMs);
-        return Math.Abs(offsetMs - nearestMs) <= MinuteMs ? nearestMs : LocalClock.Floor(offsetMs, 1_000);
+        return Math.Abs(offsetMs) < DayMs && Math.Abs(offsetMs - nearestMs) <= MinuteMs ? nearestMs : LocalClock.Floor(offsetMs, 1_000);
     }
 }

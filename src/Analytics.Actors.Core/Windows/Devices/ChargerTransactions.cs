@@ -1,7 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Records.Ocpp;
 
 namespace Analytics.Actors.Core.Windows.Devices;
 
@@ -14,19 +13,49 @@ internal readonly struct ChargerTransactions(ChargerState state)
     private const int TransactionsMax = 1_000, EarlyResultsMax = 200, MessageIdsMax = 8;
     private const long OpenMaxMs = 30 * 24 * 3_600_000L;
 
+    /// <summary>True if a running transaction will get no id, because its start was answered with an error.</summary>
+    public bool HasRefusedStart => state.Transactions.Any(known => known is { IsRefused: true, Id: "", HasStopMs: false });
+
     /// <summary>Finds a transaction by its id. If an id was reused, the time selects the transaction.</summary>
-    public TransactionState? Find(string id, long timeMs)
+    /// <param name="gun">The gun if it is known.</param>
+    public TransactionState? Find(ReadOnlySpan<char> id, long timeMs, string? gun = null)
     {
         TransactionState? found = null;
         for (var index = state.Transactions.Count - 1; index >= 0 && id.Length > 0; index--)
         {
             var candidate = state.Transactions[index];
-            if (candidate.Id != id) continue;
+            if (!id.SequenceEqual(candidate.Id) || (gun is not null && gun != candidate.Gun)) continue;
             if (!(candidate.HasStartMs && timeMs < candidate.StartMs) && !(candidate.HasStopMs && timeMs > candidate.StopMs)) return candidate;
             found ??= candidate;
         }
 
         return found;
+    }
+
+    /// <summary>Returns the last transaction that began on a gun until the given time.</summary>
+    public TransactionState? LatestOn(string gun, long timeMs)
+    {
+        TransactionState? latest = null;
+        for (var index = 0; index < state.Transactions.Count; index++)
+        {
+            var known = state.Transactions[index];
+            if (known.Gun == gun && BeginOf(known) <= timeMs && (latest is null || BeginOf(known) >= BeginOf(latest))) latest = known;
+        }
+
+        return latest;
+    }
+
+    /// <summary>True if another transaction has started without an id between the stop of this one and the given time.</summary>
+    public bool MayBeReused(TransactionState stopped, long timeMs) =>
+        stopped.HasStopMs
+        && state.Transactions.Any(known => known is { Id: "", HasStopMs: false } && known.StartMs >= stopped.StopMs && known.StartMs < timeMs);
+
+    /// <summary>Notes a CALLERROR. Returns true if it answers a start that has no id.</summary>
+    public bool Refuse(string messageId)
+    {
+        if (state.Transactions.LastOrDefault(known => known.Id.Length == 0 && known.MessageIds.Contains(messageId)) is not { } started) return false;
+        started.IsRefused = true;
+        return true;
     }
 
     /// <summary>Adds a transaction that is known only by its id and gun so far.</summary>
@@ -60,7 +89,8 @@ internal readonly struct ChargerTransactions(ChargerState state)
         // Chargers reuse message ids after a reboot.
         var calls = state.Transactions.Where(known => known.MessageIds.Contains(messageId)).ToList();
         if (calls.Exists(call => call.Id == id) || state.EarlyResults.Any(early => early.Id == id && early.MessageIds[0] == messageId)) return null;
-        if ((calls.FindLast(call => call.Id.Length == 0) ?? calls.FindLast(call => call.MessageIds.Count > 1 && !call.HasStopMs)) is { } started) return started;
+        var started = calls.FindLast(call => call.Id.Length == 0) ?? calls.FindLast(call => call.MessageIds.Count > 1 && !call.HasStopMs);
+        if (started is not null) return started;
         if (state.EarlyResults.Count == EarlyResultsMax) state.EarlyResults.RemoveAt(0);
         state.EarlyResults.Add(new TransactionState { Id = id, MessageIds = { messageId } });
         return null;
@@ -78,23 +108,38 @@ internal readonly struct ChargerTransactions(ChargerState state)
         started.Id = id;
     }
 
-    /// <summary>Guesses the start of a <c>StopTransaction</c> whose id no message has linked to a start.</summary>
-    /// <param name="gun">The gun if it is known.</param>
-    public TransactionState? Guess(OcppMessage stop, long timeMs, string? gun)
+    /// <summary>Returns the last start on a gun before the given time.</summary>
+    public TransactionState? StartBefore(string gun, long timeMs)
     {
-        var tag = HashOf(stop.IdTag);
-        return state.Transactions.Where(known => known.HasStartMs && known.StartMs <= timeMs && (gun ?? known.Gun) == known.Gun)
-            .GroupBy(known => known.Gun).Select(ofGun => ofGun.MaxBy(known => known.StartMs)!)
-            .Where(latest => latest.HasStopMs ? latest.StopMs == timeMs && latest.StopKwh == stop.MeterKwh : latest.Id.Length == 0 || stop.TransactionId.Length == 0)
-            // A repeat comes first, then the same card, then the register that has grown least.
-            .OrderBy(latest => !latest.HasStopMs).ThenBy(latest => tag == 0 || latest.IdTagHash != tag)
-            .ThenBy(latest => stop.MeterKwh >= latest.StartKwh ? stop.MeterKwh - latest.StartKwh : double.MaxValue).ThenBy(latest => latest.StartMs)
-            .FirstOrDefault();
+        TransactionState? latest = null;
+        for (var index = 0; index < state.Transactions.Count; index++)
+        {
+            var known = state.Transactions[index];
+            if (known.HasStartMs && known.StartMs < timeMs && known.Gun == gun && !(known.StartMs < latest?.StartMs)) latest = known;
+        }
+
+        return latest;
     }
 
-    /// <summary>True if the gun's latest transaction has not stopped.</summary>
-    public bool IsCharging(string gun) =>
-        state.Transactions.Where(known => known.Gun == gun).MaxBy(known => known.HasStartMs ? known.StartMs : known.SeenMs) is { HasStopMs: false };
+    /// <summary>Guesses the start of a <c>StopTransaction</c> whose id no message has linked to a gun.</summary>
+    /// <param name="gun">The gun if the message names it.</param>
+    public TransactionState? Guess(long timeMs, double stopKwh, string idTag, bool hasId, string? gun)
+    {
+        var (tag, all) = (HashOf(idTag), state.Transactions);
+        // A start at the time of the stop belongs to the next transaction, unless the transaction was aborted at once.
+        return all.Where(known => known.HasStartMs && known.StartMs <= timeMs && (gun ?? known.Gun) == known.Gun)
+            .GroupBy(known => (known.Gun, known.StartMs == timeMs)).Select(ofGun => ofGun.MaxBy(known => known.StartMs)!)
+            .Where(start => start.HasStopMs ? start.StopMs == timeMs && (!start.HasStopKwh || start.StopKwh == stopKwh) : start.Id.Length == 0 || !hasId)
+            // A repeat comes first, then a start without an id, the same card, and the register that has grown least.
+            .OrderBy(start => !start.HasStopMs).ThenBy(start => start.Id.Length > 0).ThenBy(start => start.StartMs == timeMs)
+            .ThenBy(start => tag == 0 || start.IdTagHash != tag).ThenBy(HasOtherMessages)
+            .ThenBy(start => stopKwh >= start.StartKwh ? stopKwh - start.StartKwh : double.MaxValue).ThenBy(start => start.StartMs)
+            .FirstOrDefault();
+
+        // Meter values with another id show that the start belongs to that transaction.
+        bool HasOtherMessages(TransactionState start) =>
+            all.Any(known => !known.HasStartMs && known.Gun == start.Gun && known.SeenMs > start.StartMs && known.SeenMs <= timeMs);
+    }
 
     /// <summary>Drops the transactions that no message within the allowed lateness can refer to.</summary>
     public void Trim(long latenessMs)
@@ -102,9 +147,13 @@ internal readonly struct ChargerTransactions(ChargerState state)
         for (var index = state.Transactions.Count - 1; index >= 0; index--)
         {
             var known = state.Transactions[index];
-            if (state.NewestHourMs - (known.HasStopMs ? known.StopMs : known.SeenMs + OpenMaxMs) > latenessMs) state.Transactions.RemoveAt(index);
+            if (known.Pending is not null || state.NewestHourMs - (known.HasStopMs ? known.StopMs : known.SeenMs + OpenMaxMs) <= latenessMs) continue;
+            if (known.IsReported) state.ForgottenUntilMs = Math.Max(state.ForgottenUntilMs, known.StopMs);
+            state.Transactions.RemoveAt(index);
         }
     }
+
+    private static long BeginOf(TransactionState known) => known.HasStartMs ? known.StartMs : known.SeenMs;
 
     public static uint HashOf(string idTag) => idTag.Length == 0 ? 0 : Checksum.Of(Encoding.UTF8.GetBytes(idTag)) | 1;
 }

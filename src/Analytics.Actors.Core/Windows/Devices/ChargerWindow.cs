@@ -1,363 +1,250 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Ocpp;
-using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Samples;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;
 
 /// <summary>
-/// The OCPP protocol state of one charger. It turns the charger's messages into the items of the views. Messages may arrive in any order and
-/// repeatedly: a message of an unknown transaction is held until another message names its gun.
+/// Receives the OCPP messages of one charger, corrects their times, and dispatches them. Messages may arrive in any order and repeatedly: a message
+/// whose gun is unknown is held until another message names the gun, or until the gun has to be guessed.
 /// </summary>
-/// <remarks>An ordinary meter value does not change the state, so it does not cause a write of this row.</remarks>
+/// <remarks>An ordinary meter value allocates nothing, and does not cause a write of this row.</remarks>
 internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(context)
 {
-    private const int HeldMax = 1_000, FaultsMax = 200, HasResults = -1, CallsToAssumeNoResults = 20;
-    private const long ResultWaitMs = 10_000;
+    private const int HeldMax = 1_000, CallsToAssumeNoResults = 20;
 
-    private ChargerState state = new();
+    // How long readings of connector 0 wait for a reading of a gun.
+    private const long ConnectorZeroWaitMs = 15 * 60_000;
 
-    // The message being processed.
-    private ItemOrigin origin;
-    private IDeviceOutput output = null!;
+    private readonly Charger charger = new(context);
 
-    public override bool IsEmpty => state.CallsWithoutResult == 0 && state.Guns.Count == 0;
-    public override long SizeBytes => state.CalculateSize();
+    public override bool IsEmpty => State.CallsWithoutResult == 0 && State.Guns.Count == 0;
+    public override long SizeBytes => State.CalculateSize();
 
     public override long DueMs
     {
         get
         {
-            var dueMs = DueTimes.Never;
-            for (var index = 0; index < state.Held.Count; index++) dueMs = Math.Min(dueMs, DueOf(state.Held[index]));
+            var dueMs = Sessions.DueMs;
+            for (var index = 0; index < State.Held.Count; index++) dueMs = Math.Min(dueMs, DueOf(State.Held[index]));
             return dueMs;
         }
     }
 
-    private OcppItems Items => Context.Ocpp;
-    private OcppMessage Message => Items.Reader.Message;
-    private ChargerTransactions Transactions => new(state);
+    private ChargerState State => charger.State;
+    private OcppItems Items => charger.Items;
+    private OcppMessage Message => charger.Message;
+    private ChargerSessions Sessions => new(charger);
+
+    // A message waits for half of the allowed lateness at most, so that its samples are still accepted afterwards.
+    private long HoldMs => Math.Max(Charger.ReorderWaitMs, Topic.LatenessMs / 2);
+
+    // A guess waits for messages that were overtaken. While history is replayed, the other chargers of a station could make its samples late meanwhile.
+    private bool MayGuessAtOnce => Items.HasLookup && State.CallsWithoutResult == CallsToAssumeNoResults && !charger.Has(ChargerTraits.OutOfOrder);
 
     public override bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
     {
-        (this.origin, this.output) = (origin, output);
+        (charger.Origin, charger.Output, charger.NowMs) = (origin, output, nowMs);
         if (Items.Reader.Read(item.Span) is { } invalid)
         {
             output.Reject(Topic.OcppViews[0].Name, invalid, item, origin);
             return true;
         }
 
-        var (itemCount, transactionId) = (Items.Count, Message.TransactionId);
         CountCallsAndResults();
-        CorrectTimes();
-        var isProcessed = TryProcess(mayGuess: state.CallsWithoutResult == CallsToAssumeNoResults);
+        var offsetMs = CorrectTimes();
+        if (Message.TimeMs is { } timeMs) ResolveBefore(timeMs - HoldMs, item.Span, offsetMs);
+        var (itemCount, problem) = (Items.Count, Message.Problem);
+        var isProcessed = TryProcess(MayGuessAtOnce);
         ReportIdleGuns();
-        if (!isProcessed) Hold(item, nowMs);
-        else if (state.Held.Count > 0) RetryHeld();
-        return Items.Count > itemCount || transactionId.Length > 0;
+        var isUsed = !isProcessed || problem is not null || Items.Count > itemCount || !Message.TransactionId.IsEmpty;
+        if (problem is not null) RejectValue(problem, item, origin);
+        if (!isProcessed) Hold(item, offsetMs);
+        else if (State.Held.Count > 0 && charger.IsChanged) RetryHeld();
+        Finish();
+        return isUsed;
     }
 
     public override void TimePassed(IDeviceOutput output, long nowMs)
     {
-        this.output = output;
-        foreach (var held in state.Held.Where(held => DueOf(held) <= nowMs).ToList()) Resolve(held);
+        (charger.Output, charger.NowMs) = (output, nowMs);
+        foreach (var held in State.Held.Where(held => DueOf(held) <= nowMs).OrderBy(held => held.TimeMs).ToList())
+            Resolve(held, isFinal: held.HeldMs + HoldMs <= nowMs);
+        Sessions.Complete(nowMs, long.MinValue);
+        Finish();
     }
 
-    internal void Restore(ChargerState stored) => state = stored;
+    internal void Restore(ChargerState stored)
+    {
+        charger.State = stored;
+        foreach (var transaction in stored.Transactions)
+            if (transaction.IsLastVolatile) transaction.ClearLastKwh();
+    }
 
     internal override void LimitTimers(long nowMs)
     {
-        foreach (var held in state.Held) held.HeldMs = Math.Min(held.HeldMs, nowMs);
+        foreach (var held in State.Held.Concat(State.Transactions.Select(transaction => transaction.Pending).OfType<HeldItem>()))
+            (held.HeldMs, held.GuessMs) = (Math.Min(held.HeldMs, nowMs), Math.Min(held.GuessMs, nowMs + ConnectorZeroWaitMs));
     }
 
-    private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Charger = state }.ToByteArray());
+    private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Charger = State }.ToByteArray());
 
-    // Without results on the topic, waiting cannot link a stop to its start. Otherwise a message waits for half of the allowed lateness, so that its
-    // samples are still accepted afterwards.
-    private long DueOf(HeldItem held) =>
-        held.HeldMs + (held.IsStop && state.CallsWithoutResult != HasResults ? ResultWaitMs : Math.Max(ResultWaitMs, Topic.LatenessMs / 2));
+    private long DueOf(HeldItem held) => Math.Min(held.HeldMs + HoldMs, held.GuessMs == 0 ? long.MaxValue : held.GuessMs);
+
+    private void Finish()
+    {
+        if (!charger.IsChanged) return;
+        (IsDirty, charger.IsChanged) = (true, false);
+    }
+
+    private void RejectValue(string problem, ReadOnlyMemory<byte> item, in ItemOrigin origin) => charger.Output.Reject(
+        Topic.OcppViews[0].Name, new Rejection(OcppReader.InvalidCode, $"{problem} The other values of the message were used."), item, origin);
 
     private void CountCallsAndResults()
     {
-        var calls = Message.Action == OcppAction.Result || state.CallsWithoutResult == HasResults ? HasResults
-            : Math.Min(state.CallsWithoutResult + 1, CallsToAssumeNoResults);
-        IsDirty |= calls != state.CallsWithoutResult;
-        state.CallsWithoutResult = calls;
+        var calls = Message.Action == OcppAction.Result || charger.HasResults ? Charger.ResultSeen
+            : Math.Min(State.CallsWithoutResult + 1, CallsToAssumeNoResults);
+        charger.IsChanged |= calls != State.CallsWithoutResult;
+        State.CallsWithoutResult = calls;
     }
 
-    private void CorrectTimes()
+    // Returns the offset that was added.
+    private long CorrectTimes()
     {
-        var newestMs = NewestTimeOfMessage();
-        var isChanged = false;
-        var offsetMs = newestMs == long.MinValue ? 0 : ChargerClock.OffsetOf(state, newestMs, origin.TimestampMs, ref isChanged);
-        IsDirty |= isChanged;
+        var (newestMs, isChanged) = (Message.NewestMs, Message.Action == OcppAction.BootNotification && ChargerClock.Reboot(State));
+        var offsetMs = newestMs == long.MinValue ? 0 : ChargerClock.OffsetOf(State, newestMs, charger.Origin.TimestampMs, ref isChanged);
+        charger.IsChanged |= isChanged;
         if (offsetMs != 0) Context.Times.Warn().WrongClock++;
-        ShiftTimes(offsetMs);
-    }
-
-    private long NewestTimeOfMessage()
-    {
-        var newestMs = Message.TimeMs ?? long.MinValue;
-        foreach (var reading in Message.Readings) newestMs = Math.Max(newestMs, reading.TimeMs);
-        return newestMs;
-    }
-
-    // Afterwards the message and all of its readings have a time, and the readings are in time order.
-    private void ShiftTimes(long offsetMs)
-    {
-        Message.TimeMs = (Message.TimeMs ?? (NewestTimeOfMessage() is > long.MinValue and var newestMs ? newestMs : null)) + offsetMs;
-        var timeMs = Message.TimeMs ?? origin.TimestampMs;
-        var readings = CollectionsMarshal.AsSpan(Message.Readings);
-        foreach (ref var reading in readings) reading = reading with { TimeMs = reading.TimeMs == long.MinValue ? timeMs : reading.TimeMs + offsetMs };
-        if (readings.Length > 1) readings.Sort(static (left, right) => left.TimeMs.CompareTo(right.TimeMs));
+        Message.ShiftTimes(offsetMs, charger.Origin.TimestampMs);
+        if (Message.TimeMs < State.NewestHourMs && Message.Action == OcppAction.StartTransaction) charger.Learn(ChargerTraits.OutOfOrder);
+        return offsetMs;
     }
 
     // Returns false if the message must wait, because its gun is unknown.
     private bool TryProcess(bool mayGuess)
     {
-        var timeMs = Message.TimeMs ?? origin.TimestampMs;
+        var metering = new ChargerMetering(charger);
         switch (Message.Action)
         {
-            case OcppAction.StartTransaction when Message.Gun > 0:
-                StartTransaction(timeMs);
-                return true;
-            case OcppAction.Result when Message.TransactionId.Length > 0:
-                if (Transactions.MatchResult(Message.MessageId, Message.TransactionId) is { } started) Identify(started, Message.TransactionId);
-                IsDirty = true;
-                return true;
-            case OcppAction.StopTransaction:
-                return TryStopTransaction(timeMs, mayGuess);
             case OcppAction.MeterValues or OcppAction.TransactionEvent:
-                return TryMeter(timeMs);
+                return metering.TryMeter();
+            case OcppAction.StopTransaction:
+                return metering.TryStop(mayGuess);
+            case OcppAction.StartTransaction:
+                metering.Start();
+                break;
+            case OcppAction.Result when !Message.TransactionId.IsEmpty:
+                metering.Result();
+                break;
+            case OcppAction.Error:
+                charger.IsChanged |= charger.Transactions.Refuse(Message.MessageId);
+                break;
             case OcppAction.StatusNotification:
-                Status(timeMs);
-                return true;
+                new ChargerStatuses(charger).StatusNotification();
+                break;
             case OcppAction.NotifyEvent:
-                var isChanged = false;
-                foreach (var fault in Message.Events)
-                    isChanged |= SetFault(fault.Evse, fault.Component, fault.IsFault ? fault.Component : "", fault.TimeMs + state.ClockOffsetMs ?? timeMs);
-                if (isChanged) Items.Errors(state.Faults, origin, output);
-                return true;
+                new ChargerStatuses(charger).NotifyEvent();
+                break;
             default:
-                return true;
-        }
-    }
-
-    private void StartTransaction(long timeMs)
-    {
-        var started = Transactions.Start(UseGun(Message.Gun!.Value), timeMs, Message.MessageId);
-        NoteStart(started, timeMs, Message.MeterKwh);
-        Items.Power(started.Gun, new MeterReading(timeMs, Message.MeterKwh, double.NaN), SamplePhase.Start, origin, output);
-        // A gateway may have merged the result into the call.
-        if ((Message.TransactionId.Length > 0 ? Message.TransactionId : Transactions.TakeEarlyResult(Message.MessageId)) is { } id) Identify(started, id);
-    }
-
-    private void Identify(TransactionState started, string id)
-    {
-        var wasComplete = started.HasStopMs;
-        Transactions.Identify(started, id);
-        if (!wasComplete && started.HasStopMs) Items.Session(started, Context.Times.Clock, origin, output);
-    }
-
-    private bool TryStopTransaction(long timeMs, bool mayGuess)
-    {
-        var id = Message.TransactionId;
-        var stopped = Transactions.Find(id, timeMs) ?? (Message.Gun > 0 && id.Length > 0 ? Transactions.Add(id, UseGun(Message.Gun.Value), timeMs) : null);
-        // With a known gun, the start is the latest one there. Otherwise a result that is still on its way is more reliable than a guess.
-        var isGuessed = stopped is null ? mayGuess || id.Length == 0 : !stopped.HasStartMs && state.CallsWithoutResult != HasResults;
-        if (isGuessed && Transactions.Guess(Message, timeMs, stopped?.Gun) is { } started)
-        {
-            if (id.Length > 0) Transactions.Identify(started, id);
-            stopped = started;
+                break;
         }
 
-        if (stopped is null) return false;
-        foreach (var reading in Message.Readings)
-            if (reading.TimeMs < timeMs && !(stopped.HasStartMs && reading.TimeMs <= stopped.StartMs)) Power(stopped.Gun, reading, SamplePhase.Active);
-        var meterKwh = double.IsNaN(Message.MeterKwh) && Message.Readings is [.., var last] ? last.EnergyKwh : Message.MeterKwh;
-        Stop(stopped, new MeterReading(timeMs, meterKwh, double.NaN), meterKwh);
         return true;
     }
 
-    private bool TryMeter(long timeMs)
-    {
-        var id = Message.TransactionId;
-        var transaction = Transactions.Find(id, timeMs);
-        var gun = Message.Gun > 0 ? UseGun(Message.Gun.Value) : transaction?.Gun;
-        // Connector 0 is the meter of the whole charger, so its energy is already in the guns.
-        if (gun is null) return Message.Gun == 0 && Message.Action == OcppAction.MeterValues;
-        if (id.Length > 0 && transaction?.Gun != gun) (transaction, IsDirty) = (Transactions.Add(id, gun, timeMs), true);
-        if (Message.Action == OcppAction.TransactionEvent)
-        {
-            TransactionEvent(transaction!, timeMs);
-            return true;
-        }
-
-        // Some chargers keep sending the id of a transaction that has stopped.
-        foreach (var reading in Message.Readings)
-            Power(gun, reading, transaction is null || (transaction.HasStopMs && reading.TimeMs > transaction.StopMs) ? SamplePhase.None : SamplePhase.Active);
-        return true;
-    }
-
-    private void TransactionEvent(TransactionState transaction, long timeMs)
-    {
-        var readings = CollectionsMarshal.AsSpan(Message.Readings);
-        var (wasComplete, edge) = (transaction is { HasStartMs: true, HasStopMs: true }, new MeterReading(timeMs, double.NaN, double.NaN));
-        var (first, last) = (Message.Readings.FindIndex(HasEnergy), Message.Readings.FindLastIndex(HasEnergy));
-        if (first >= 0) NoteFirstReading(transaction, readings[first]);
-        if (Message.IdTag.Length > 0 && transaction.IdTagHash == 0) NoteIdTag(transaction);
-        var (type, lastKwh) = (Message.EventType, last < 0 ? double.NaN : readings[last].EnergyKwh);
-
-        // The first or last reading carries the start or stop itself, unless it was taken later or earlier than the event.
-        if (type == TransactionEventType.Started && readings.Length > 0 && readings[0].TimeMs <= timeMs)
-        {
-            edge = readings[0];
-            readings = readings[1..];
-        }
-        else if (type == TransactionEventType.Ended && readings.Length > 0 && readings[^1].TimeMs >= timeMs)
-        {
-            edge = readings[^1];
-            readings = readings[..^1];
-        }
-
-        foreach (var reading in readings)
-            if (!(transaction.HasStopMs && reading.TimeMs > transaction.StopMs)) Power(transaction.Gun, reading, SamplePhase.Active);
-        if (type == TransactionEventType.Ended) Stop(transaction, edge, lastKwh);
-        if (type != TransactionEventType.Started) return;
-        NoteStart(transaction, edge.TimeMs, double.NaN);
-        Power(transaction.Gun, edge, SamplePhase.Start);
-        if (!wasComplete && transaction.HasStopMs) Items.Session(transaction, Context.Times.Clock, origin, output);
-
-        static bool HasEnergy(MeterReading reading) => !double.IsNaN(reading.EnergyKwh);
-    }
-
-    private void NoteStart(TransactionState transaction, long timeMs, double meterKwh)
-    {
-        (transaction.StartMs, IsDirty) = (timeMs, true);
-        if (!double.IsNaN(meterKwh)) NoteFirstReading(transaction, new MeterReading(timeMs, meterKwh, double.NaN));
-        if (Message.IdTag.Length > 0) NoteIdTag(transaction);
-        Transactions.Trim(Topic.LatenessMs);
-    }
-
-    private void NoteFirstReading(TransactionState transaction, in MeterReading reading)
-    {
-        if (transaction.HasStartKwh && transaction.StartKwhMs <= reading.TimeMs) return;
-        (transaction.StartKwh, transaction.StartKwhMs, IsDirty) = (reading.EnergyKwh, reading.TimeMs, true);
-    }
-
-    private void NoteIdTag(TransactionState transaction) =>
-        (transaction.IdTagHash, transaction.IdTag, IsDirty) = (ChargerTransactions.HashOf(Message.IdTag), Items.IncludesIdTag ? Message.IdTag : "", true);
-
-    private void Stop(TransactionState transaction, in MeterReading last, double meterKwh)
-    {
-        Power(transaction.Gun, last, SamplePhase.Stop);
-        if (transaction.HasStopMs && transaction.StopMs == last.TimeMs) return;
-        var isFirst = !transaction.HasStopMs;
-        (transaction.StopMs, transaction.StopReason, IsDirty) = (last.TimeMs, Message.StopReason, true);
-        if (!double.IsNaN(meterKwh)) transaction.StopKwh = meterKwh;
-        if (isFirst && transaction.HasStartMs) Items.Session(transaction, Context.Times.Clock, origin, output);
-    }
-
-    private void Power(string gun, in MeterReading reading, SamplePhase phase) => Items.Power(gun, reading, phase, origin, output);
-
-    private void Status(long timeMs)
-    {
-        var number = Message.Gun!.Value;
-        if (number > 0)
-        {
-            var gun = UseGun(number);
-            Items.Status(gun, Message.Status, timeMs, origin, output);
-            if (!Transactions.IsCharging(gun)) Power(gun, new MeterReading(timeMs, double.NaN, double.NaN), SamplePhase.None);
-        }
-
-        var code = Message.ErrorCode is not ("" or "NoError") ? Message.ErrorCode : Message.Status == "Faulted" ? Message.Status : "";
-        if (SetFault(number, "", code, timeMs)) Items.Errors(state.Faults, origin, output);
-    }
-
-    // Returns true if the list of errors must be reported: it has changed, or the charger has never reported it.
-    private bool SetFault(int number, string component, string code, long timeMs)
-    {
-        var gun = number == 0 ? "" : NameOf(number);
-        var fault = state.Faults.FirstOrDefault(known => known.Gun == gun && known.Component == component);
-        if (fault?.TimeMs > timeMs || (fault is null && state.Faults.Count == FaultsMax)) return false;
-        var isReported = state.Faults.Count == 0 || code != (fault?.Code ?? "");
-        if (fault is null) state.Faults.Add(fault = new FaultState { Gun = gun, Component = component });
-        (fault.Code, fault.TimeMs, IsDirty) = (code, timeMs, true);
-        return isReported;
-    }
-
-    // A charger that sends anything is alive, so its guns without a transaction draw 0 kW.
+    // A charger that sends anything is alive, so its guns without a transaction draw 0 kW. Reporting a slot again after a restart is harmless.
     private void ReportIdleGuns()
     {
+        var recordMs = charger.Origin.TimestampMs;
         var hasOwnTime = Message.TimeMs is not null || Message.CurrentTimeMs is not null;
-        if (!hasOwnTime && (state.CallsWithoutResult == HasResults && Message.Action is OcppAction.Result or OcppAction.Other
-            || ChargerClock.IsSendingBacklog(state, origin.TimestampMs))) return;
-        var timeMs = Math.Min(Message.TimeMs ?? Message.CurrentTimeMs ?? origin.TimestampMs, origin.TimestampMs);
+        var mayBeFromServer = charger.HasResults && Message.Action is OcppAction.Result or OcppAction.Error or OcppAction.Other;
+        if (!hasOwnTime && (mayBeFromServer || ChargerClock.IsSendingBacklog(State, recordMs))) return;
+        var timeMs = Math.Min(Message.TimeMs ?? Message.CurrentTimeMs ?? recordMs, recordMs);
         var slot = timeMs / Items.AliveIntervalMs;
-        if (slot == state.AliveSlot || state.Guns.Count == 0 || state.NewestHourMs - timeMs > Topic.LatenessMs) return;
-        (state.AliveSlot, IsDirty) = (slot, true);
-        foreach (var gun in state.Guns)
-            if (!Transactions.IsCharging(gun)) Power(gun, new MeterReading(timeMs, double.NaN, double.NaN), SamplePhase.None);
+        if (slot == State.AliveSlot || State.Guns.Count == 0 || State.NewestHourMs - timeMs > HoldMs) return;
+        State.AliveSlot = slot;
+        for (var index = 0; index < State.Guns.Count; index++) charger.ReportIfIdle(State.Guns[index], timeMs);
     }
 
-    private void Hold(ReadOnlyMemory<byte> frame, long nowMs)
+    private void Hold(ReadOnlyMemory<byte> frame, long offsetMs)
     {
-        IsDirty = true;
-        if (state.Held.Any(held => held.Item.Span.SequenceEqual(frame.Span))) return;
-        var added = origin.Hold(Topic.OcppViews[0].Name, frame.Span, nowMs);
-        (added.Transaction, added.IsStop, added.ClockOffsetMs) = (Message.TransactionId, Message.Action == OcppAction.StopTransaction, state.ClockOffsetMs);
-        state.Held.Add(added);
-        if (state.Held.Count > HeldMax) Resolve(state.Held[0]);
+        if (State.Held.Any(held => held.Item.Span.SequenceEqual(frame.Span))) return;
+        var added = charger.Origin.Hold(Topic.OcppViews[0].Name, frame.Span, charger.NowMs);
+        (added.Transaction, added.IsStop) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StopTransaction);
+        (added.ClockOffsetMs, added.TimeMs, charger.IsChanged) = (offsetMs, charger.TimeMs, true);
+        if (added.IsStop) added.GuessMs = GuessMsOf(added);
+        else if (IsOfConnectorZero) added.GuessMs = charger.NowMs + ConnectorZeroWaitMs;
+        State.Held.Add(added);
+        if (State.Held.Count > HeldMax) Resolve(State.Held[0], isFinal: true);
     }
 
-    // Only a message that has changed the state can have introduced a transaction.
+    private bool IsOfConnectorZero => Message is { Action: OcppAction.MeterValues, Gun: 0 };
+
+    private long GuessMsOf(HeldItem stop) => charger.NowMs + (stop.Transaction.Length == 0 ? Charger.ReorderWaitMs : charger.GuessWaitMs);
+
     private void RetryHeld()
     {
-        var (id, isStart) = (Message.TransactionId, Message.Action == OcppAction.StartTransaction);
-        foreach (var held in state.Held.Where(held => isStart || held.Transaction == id).ToList())
+        var (id, isStart) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StartTransaction);
+        foreach (var held in State.Held.Where(held => isStart || held.Transaction == id).OrderBy(held => held.TimeMs).ToList())
         {
-            if (held.Transaction.Length > 0 && Transactions.Find(held.Transaction, 0) is null) continue;
+            if (isStart && held is { IsStop: true, GuessMs: 0 }) held.GuessMs = GuessMsOf(held);
+            if (charger.Transactions.Find(held.Transaction, 0) is null) continue;
             Reload(held);
-            if (TryProcess(mayGuess: false)) IsDirty |= state.Held.Remove(held);
+            if (TryProcess(mayGuess: false)) State.Held.Remove(held);
         }
     }
 
-    // The last attempt for a held message. A charger with one gun leaves no doubt.
-    private void Resolve(HeldItem held)
+    // When history is replayed, event time passes much faster than the timers. What waits is resolved before the current message makes it late.
+    private void ResolveBefore(long beforeMs, ReadOnlySpan<byte> frame, long offsetMs)
     {
-        IsDirty |= state.Held.Remove(held);
+        var origin = charger.Origin;
+        if (State.Held.Count > 0 && ResolveHeldBefore(beforeMs))
+        {
+            charger.Origin = origin;
+            Items.Reader.Read(frame);
+            Message.ShiftTimes(offsetMs, origin.TimestampMs);
+        }
+
+        Sessions.Complete(long.MinValue, beforeMs);
+        if (charger.IsChanged) charger.Transactions.Trim(Topic.LatenessMs);
+    }
+
+    private bool ResolveHeldBefore(long beforeMs)
+    {
+        // A guess is made after half of the allowed lateness, and the last attempt after all of it.
+        var old = State.Held.Where(held => held.TimeMs < beforeMs - (held.GuessMs == 0 ? HoldMs : 0)).OrderBy(held => held.TimeMs).ToList();
+        foreach (var held in old) Resolve(held, isFinal: beforeMs - held.TimeMs > HoldMs);
+        return old.Count > 0;
+    }
+
+    private void Resolve(HeldItem held, bool isFinal)
+    {
+        (held.GuessMs, charger.IsChanged) = (0, true);
         Reload(held);
-        if (TryProcess(mayGuess: true)) return;
-        if (state.Guns is [var only] && !(state.NewestHourMs - Message.TimeMs > Topic.LatenessMs))
+        if (IsOfConnectorZero) charger.Learn(ChargerTraits.MetersOnConnectorZero);
+        var isProcessed = TryProcess(mayGuess: true);
+        if (isProcessed || isFinal) State.Held.Remove(held);
+        if (isProcessed || !isFinal) return;
+
+        // An OCPP 2 transaction has no EVSE if no cable was plugged in. For other messages, a charger with one gun leaves no doubt.
+        if (Message is { Action: OcppAction.TransactionEvent, Readings: [] }) return;
+        if (State.Guns is [var only])
         {
             Message.Gun = int.Parse(only, CultureInfo.InvariantCulture);
             if (TryProcess(mayGuess: true)) return;
         }
 
-        var detail = $"No message of charger \"{output.Device}\" has named the connector or EVSE of transaction \"{held.Transaction}\". "
+        var detail = $"No message of charger \"{charger.Output.Device}\" has named the connector or EVSE of transaction \"{held.Transaction}\". "
             + "Send the message that starts the transaction, then replay this dead letter.";
-        output.Reject(held.Topic, new Rejection("unknown-transaction", detail), held.Item.Memory, origin);
+        charger.Output.Reject(held.Topic, new Rejection("unknown-transaction", detail), held.Item.Memory, charger.Origin);
     }
 
     private void Reload(HeldItem held)
     {
-        origin = ItemOrigin.Of(held);
+        charger.Origin = ItemOrigin.Of(held);
         Items.Reader.Read(held.Item.Span);
-        ShiftTimes(held.ClockOffsetMs);
+        Message.ShiftTimes(held.ClockOffsetMs, held.TimestampMs);
     }
-
-    private string UseGun(int number)
-    {
-        var gun = NameOf(number);
-        if (state.Guns.Contains(gun)) return gun;
-        state.Guns.Add(gun);
-        IsDirty = true;
-        return gun;
-    }
-
-    private static string NameOf(int gun) => gun.ToString(CultureInfo.InvariantCulture);
 }

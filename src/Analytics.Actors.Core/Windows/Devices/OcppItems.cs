@@ -28,6 +28,15 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
 
     public bool IncludesIdTag { get; } = views.Any(view => view.IncludesIdTag);
 
+    public bool HasSessions { get; } = views.Any(view => view.Ocpp == OcppView.Sessions);
+
+    /// <summary>True if a view may combine several chargers into one station.</summary>
+    public bool HasLookup { get; } = views.Any(view => view.Lookup is not null);
+
+    /// <summary>The highest plausible power of a gun.</summary>
+    public double MaxPowerKw { get; } =
+        views.Where(view => view.Ocpp == OcppView.Power).Max(view => view.Grid?.KeyedSeries[0].Numbers?.Max) ?? OcppPresets.DefaultMaxPowerKw;
+
     /// <summary>The interval at which an idle gun is reported. It is at most 15 minutes, so that it never spans two periods in any time zone.</summary>
     public long AliveIntervalMs { get; } = views.Select(view => view.PeriodMs).OfType<long>().Append(15 * 60_000).Min();
 
@@ -42,12 +51,13 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
             json.WriteNumber("sendTime"u8, reading.TimeMs);
             WriteNumber("energyKwh"u8, reading.EnergyKwh);
             WriteNumber("powerKw"u8, reading.PowerKw);
+            WriteNumber("intervalKwh"u8, reading.IntervalKwh);
             if (phase != SamplePhase.None) json.WriteNumber(PhaseField, (int)phase);
             End(view, origin, output);
         }
     }
 
-    public void Session(TransactionState session, LocalClock clock, in ItemOrigin origin, IDeviceOutput output)
+    public void Session(TransactionState session, double energyKwh, LocalClock clock, in ItemOrigin origin, IDeviceOutput output)
     {
         foreach (var view in byView[(int)OcppView.Sessions])
         {
@@ -58,8 +68,7 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
             WriteLocal("startChargeTime"u8, session.StartMs, clock);
             WriteLocal("endChargeTime"u8, session.StopMs, clock);
             WriteLocal("sendTime"u8, session.StopMs, clock);
-            if (session is { HasStartKwh: true, HasStopKwh: true } && session.StopKwh >= session.StartKwh)
-                WriteNumber("chargedEnergy"u8, Math.Round(session.StopKwh - session.StartKwh, 6));
+            WriteNumber("chargedEnergy"u8, Math.Round(energyKwh, 6));
             if (session.StopReason.Length > 0) json.WriteString("stopReason"u8, session.StopReason);
             if (view.IncludesIdTag && session.IdTag.Length > 0) json.WriteString("idTag"u8, session.IdTag);
             End(view, origin, output);

@@ -1,0 +1,69 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Ocpp;
+
+namespace Analytics.Actors.Core.Windows.Devices;
+
+/// <summary>
+/// Computes the energy of a session. The registers of its start and stop come first. A register that is absent or 0 is replaced by the first or last
+/// reading. Without any register, the interval energies are added, or else the power is integrated.
+/// </summary>
+internal static class ChargerEnergy
+{
+    // A sample that is overtaken by more than this number of samples is ignored.
+    private const int SamplesMax = 32;
+    private const double HourMs = 3_600_000;
+
+    /// <summary>Notes a reading of the register. Returns true if the state must be checkpointed.</summary>
+    /// <param name="isDurable">False if the stop is expected to have a register, so that the last reading is not worth a checkpoint.</param>
+    public static bool NoteRegister(TransactionState transaction, in MeterReading reading, bool isDurable)
+    {
+        if (reading.EnergyKwh == 0 && transaction.HasFirstKwh && reading.TimeMs >= transaction.FirstMs) return false;
+        var isChanged = !(transaction.StartKwh > 0) && (!transaction.HasFirstKwh || reading.TimeMs < transaction.FirstMs);
+        if (isChanged) (transaction.FirstKwh, transaction.FirstMs) = (reading.EnergyKwh, reading.TimeMs);
+        if (reading.TimeMs <= transaction.LastMs) return isChanged;
+        isChanged |= isDurable || (transaction.HasLastKwh && !transaction.IsLastVolatile);
+        (transaction.LastKwh, transaction.LastMs, transaction.IsLastVolatile) = (reading.EnergyKwh, reading.TimeMs, !isDurable);
+        return isChanged;
+    }
+
+    /// <summary>Notes a reading without a register. Returns true if the state must be checkpointed.</summary>
+    public static bool NoteSample(TransactionState transaction, in MeterReading reading)
+    {
+        if (!reading.HasValue || transaction.StartKwh > 0 || transaction.LastKwh > 0) return false;
+        var samples = transaction.Samples;
+        var index = samples.Count;
+        while (index > 0 && samples[index - 1].TimeMs >= reading.TimeMs) index--;
+        if ((index == 0 && samples.Count >= SamplesMax) || (index < samples.Count && samples[index].TimeMs == reading.TimeMs)) return false;
+        samples.Insert(index, new TransactionSample { TimeMs = reading.TimeMs });
+        if (!double.IsNaN(reading.PowerKw)) samples[index].PowerKw = reading.PowerKw;
+        if (!double.IsNaN(reading.IntervalKwh)) samples[index].IntervalKwh = reading.IntervalKwh;
+        if (samples.Count <= SamplesMax) return true;
+
+        samples[1].EarlierKwh = EnergyUntil(samples[0], samples[1].TimeMs);
+        if (samples[0].HasIntervalKwh) samples[1].IntervalKwh += samples[0].IntervalKwh;
+        if (!samples[1].HasPowerKw) samples[1].PowerKw = samples[0].PowerKw;
+        samples.RemoveAt(0);
+        return true;
+    }
+
+    /// <summary>Returns NaN if the energy is not known.</summary>
+    public static double Of(TransactionState session, double maxPowerKw)
+    {
+        var usesFirst = session.HasFirstKwh && (!session.HasStartKwh || (session.StartKwh == 0 && !IsPlausible(session.FirstKwh, session.FirstMs)));
+        var startKwh = usesFirst ? session.FirstKwh : session.HasStartKwh ? session.StartKwh : double.NaN;
+        var grownKwh = (session.StopKwh > 0 ? session.StopKwh : session.LastKwh > 0 ? session.LastKwh : double.NaN) - startKwh;
+        if (IsPlausible(grownKwh, session.StopMs) && (grownKwh > 0 || !usesFirst)) return grownKwh;
+
+        var samples = session.Samples.Where(sample => sample.TimeMs <= session.StopMs).ToList();
+        if (samples.Exists(sample => sample.HasIntervalKwh)) return samples.Sum(sample => sample.IntervalKwh);
+        if (samples.Count > 0) return samples.Select((sample, at) => EnergyUntil(sample, samples.ElementAtOrDefault(at + 1)?.TimeMs ?? session.StopMs)).Sum();
+        return session is { HasStartKwh: true, StartKwh: 0, HasStopKwh: true, StopKwh: 0, FirstKwh: 0, LastMs: 0 } ? 0 : double.NaN;
+
+        bool IsPlausible(double kwh, long untilMs) => kwh >= 0 && kwh <= maxPowerKw * Math.Max(untilMs - session.StartMs, 60_000) / HourMs;
+    }
+
+    // A power holds as long as it does in the view "power".
+    private static double EnergyUntil(TransactionSample sample, long untilMs) =>
+        sample.EarlierKwh + sample.PowerKw * Math.Min(untilMs - sample.TimeMs, SeriesSampling.None.MaxGapMs) / HourMs;
+}

@@ -1,0 +1,83 @@
+using Analytics.Actors.Core.Protocol;
+
+namespace Analytics.Actors.Core.Windows.Devices;
+
+/// <summary>Turns status notifications and component events into the items of the views <c>status</c> and <c>errors</c>.</summary>
+internal readonly struct ChargerStatuses(Charger charger)
+{
+    private const int EntriesMax = 200;
+
+    // An EVSE has the status of its connector that comes last here. Using one connector makes the others unavailable.
+    private static readonly string[] Precedence = ["Unavailable", "Faulted", "Available", "Reserved", "Occupied"];
+
+    public void StatusNotification()
+    {
+        var message = charger.Message;
+        if (SetStatus(message.Gun!.Value, message.Connector, message.Status, message.ErrorCode, charger.TimeMs)) ReportErrors();
+    }
+
+    public void NotifyEvent()
+    {
+        var (isChanged, offsetMs) = (false, charger.State.ClockOffsetMs);
+        foreach (var status in charger.Message.Statuses)
+            isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", status.TimeMs + offsetMs ?? charger.TimeMs);
+        foreach (var fault in charger.Message.Events)
+            isChanged |= SetFault(fault.Evse, fault.Component, fault.IsFault ? fault.Component : "", fault.TimeMs + offsetMs ?? charger.TimeMs);
+        if (isChanged) ReportErrors();
+    }
+
+    private void ReportErrors() => charger.Items.Errors(charger.State.Faults, charger.Origin, charger.Output);
+
+    // Returns true if the list of errors must be reported.
+    private bool SetStatus(int number, int? connector, string status, string errorCode, long timeMs)
+    {
+        if (GunOf(number, status) is { } gun)
+        {
+            var (shown, shownMs) = connector > 0 ? StatusOfEvse(gun, Charger.NameOf(connector.Value), status, timeMs) : (status, timeMs);
+            charger.Items.Status(gun, shown, shownMs, charger.Origin, charger.Output);
+            charger.ReportIfIdle(gun, timeMs);
+        }
+
+        var code = errorCode is not ("" or "NoError") ? errorCode : status == "Faulted" ? status : "";
+        return SetFault(number, connector > 1 ? Charger.NameOf(connector.Value) : "", code, timeMs);
+    }
+
+    // Connector 0 is the charger itself. A status that only a connector can have shows that a charger uses 0 for its only connector.
+    private string? GunOf(int number, string status)
+    {
+        if (number > 0)
+        {
+            charger.Learn(ChargerTraits.StatusOnGuns);
+            return charger.UseGun(number);
+        }
+
+        if (charger.Has(ChargerTraits.StatusOnGuns)) return null;
+        if (status is "Preparing" or "Charging" or "SuspendedEV" or "SuspendedEVSE" or "Finishing") charger.Learn(ChargerTraits.StatusOnConnectorZero);
+        return charger.Has(ChargerTraits.StatusOnConnectorZero) ? charger.UseOnlyGun() : null;
+    }
+
+    private (string Status, long TimeMs) StatusOfEvse(string gun, string connector, string status, long timeMs)
+    {
+        Set(charger.State.Connectors, gun, connector, status, timeMs);
+        var all = charger.State.Connectors.Where(known => known.Gun == gun).ToList();
+        return all.Count < 2 ? (status, timeMs) : (all.MaxBy(known => Array.IndexOf(Precedence, known.Code))!.Code, all.Max(known => known.TimeMs));
+    }
+
+    // The first status reports an empty list, so that modules can tell a healthy charger from an unknown one.
+    private bool SetFault(int number, string component, string code, long timeMs)
+    {
+        var isFirst = charger.State.Faults.Count == 0;
+        return Set(charger.State.Faults, number == 0 ? "" : Charger.NameOf(number), component, code, timeMs) || isFirst;
+    }
+
+    // Returns true if the code has changed. An older message changes nothing.
+    private bool Set(IList<FaultState> entries, string gun, string component, string code, long timeMs)
+    {
+        var entry = entries.FirstOrDefault(known => known.Gun == gun && known.Component == component);
+        if (entry?.TimeMs > timeMs || (entry is null && entries.Count == EntriesMax)) return false;
+        if (entry is null) entries.Add(entry = new FaultState { Gun = gun, Component = component });
+        var isChanged = code != entry.Code;
+        (entry.Code, entry.TimeMs, charger.IsChanged) = (code, timeMs, true);
+        return isChanged;
+    }
+}

@@ -1,0 +1,231 @@
+using static Analytics.Actors.Tests.Ocpp.OcppFrames;
+
+namespace Analytics.Actors.Tests.Ocpp;
+
+/// <summary>The views <c>power</c> and <c>sessions</c>.</summary>
+public sealed class OcppEnergyTests
+{
+    // Each charger delivers 12 kW on gun 1 from minute 30 to minute 80: 6 kWh in the first hour and 4 kWh in the second. The function returns the frames
+    // of a minute, and gets the energy of the session so far.
+    private static readonly Dictionary<string, Func<int, int, string[]>> Chargers = new()
+    {
+        ["lifetime register"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 1, 7, Wh(100_000 + wh))]),
+        ["register per session"] = V16(0, 10_000, (at, wh) => [Meter(at, 1, 7, Wh(wh))]),
+        ["register in kWh"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 1, 7, Wh(100 + wh / 1000.0, ",'unit':'kWh'"))]),
+        ["no transaction id in meter values"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 1, null, Wh(100_000 + wh))]),
+        ["no meter values"] = V16(100_000, 110_000, (_, _) => []),
+        ["only current"] = V16(100_000, 110_000, (at, _) => [Meter(at, 1, 7, Wh(16, ",'measurand':'Current.Import','unit':'A'"))]),
+        ["lifetime edges, meter values per session"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 1, 7, Wh(wh))]),
+        ["lifetime start, all else per session"] = V16(100_000, 10_000, (at, wh) => [Meter(at, 1, 7, Wh(wh))]),
+        ["edges per session, lifetime meter values"] = V16(0, 10_000, (at, wh) => [Meter(at, 1, 7, Wh(100_000 + wh))]),
+        ["meter not ready at the start"] = V16(0, 110_000, (at, wh) => [Meter(at, 1, 7, Wh(100_000 + wh))]),
+        ["lifetime clock values between values per session"] = V16(0, 10_000, (at, wh) =>
+            [Meter(at, 1, 7, Wh(wh)), .. wh > 0 ? (string[])[Meter(at, 1, null, Wh(40_000 + wh, Context("Sample.Clock")))] : []]),
+        ["start register in every message"] = V16(100_000, 110_000, (at, wh) =>
+            [Meter(at, 1, 7, Wh(100_000, Context("Transaction.Begin")), Wh(100_000 + wh))]),
+        ["register drops to 0 once"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 1, 7, Wh(at == 50 ? 0 : 100_000 + wh))]),
+        ["only intervals"] = V16(0, 0, (at, wh) => [Meter(at, 1, 7, IntervalWh(wh > 0 ? 2000 : 0))]),
+        ["intervals between registers"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 1, 7, IntervalWh(wh > 0 ? 2000 : 0))]),
+        ["periodic and clock-aligned intervals"] = V16(0, 0, (at, wh) =>
+            [Meter(at, 1, 7, IntervalWh(wh > 0 ? 2000 : 0)), .. at == 60 ? (string[])[Meter(at, 1, null, IntervalWh(6000, Context("Sample.Clock")))] : []]),
+        ["only power"] = V16(0, 0, (at, _) => [Meter(at, 1, 7, Watts(12_000))]),
+        ["power and a register that stays 0"] = V16(0, 0, (at, _) => [Meter(at, 1, 7, Wh(0), Watts(12_000))]),
+        ["only connector 0"] = V16(0, 0, (at, _) => [Meter(at, 0, null, Watts(12_000))]),
+        ["connector 0 with the transaction id"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 0, 7, Wh(100_000 + wh))]),
+        ["connector 0 beside the gun"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 0, null, Wh(105_000 + 2 * wh)), Meter(at, 1, 7, Wh(100_000 + wh))]),
+        ["reboot during the transaction"] = V16(100_000, 110_000, (at, wh) => [Call("BootNotification", ""), Meter(at, 1, 7, Wh(100_000 + wh))]),
+        ["OCPP 2"] = V2((_, wh) => [Wh(100_000 + wh)]),
+        ["OCPP 2 with only power"] = V2((_, _) => [Watts(12_000)]),
+        ["OCPP 2 with only intervals"] = V2((_, wh) => [IntervalWh(wh > 0 ? 2000 : 0)]),
+        ["OCPP 2 with registers only in Ended"] = V2((at, _) =>
+            at < 80 ? [] : [Wh(100_000, Context("Transaction.Begin")), Wh(110_000, Context("Transaction.End"))]),
+        ["OCPP 2 with the EVSE in the second event"] = (at, wh) => [Event(TypeAt(at), at, "t", at == 40 ? 1 : null, Wh(100_000 + wh))],
+        ["OCPP 2 without a reading in Ended"] = (at, wh) =>
+            [Event(at == 30 ? "Started" : "Updated", at, "t", 1, Wh(100_000 + wh)), .. at == 80 ? (string[])[Event("Ended", at, "t", null)] : []],
+    };
+
+    public static TheoryData<string> ChargerNames => [.. Chargers.Keys];
+
+    [Theory, MemberData(nameof(ChargerNames))]
+    public void A_session_has_its_energy_with_and_without_results_and_with_restarts_and_repeats(string name)
+    {
+        foreach (var (hasResults, isDisturbed) in ((bool, bool)[])[(true, false), (false, false), (true, true), (false, true)])
+        {
+            var charger = new OcppNode { Restarts = isDisturbed };
+            for (var minute = 30; minute <= 80; minute += 10)
+            {
+                var frames = Chargers[name](minute, (minute - 30) * 200).Where(frame => hasResults || frame[1] != '3').ToList();
+                charger.At(minute, frames);
+                if (isDisturbed) charger.At(minute + 1, frames);
+            }
+
+            var mode = $"results {hasResults}, restarts and repeats {isDisturbed}";
+            charger.Finish().Kw("1", 2).ShouldBe([6, 4], mode);
+            charger.List("power", "gunNo").ShouldBe(["1"], mode);
+            charger.SessionKwh.ShouldBe([10], mode);
+            charger.Sessions.Select(session => $"{session["startChargeTime"]} {session["endChargeTime"]}").ShouldBe([$"{Local(30)} {Local(80)}"], mode);
+        }
+    }
+
+    [Fact]
+    public void The_peak_comes_from_power_samples_or_else_from_the_register()
+    {
+        var charger = new OcppNode().At(30, Meter(0, 1, 7, Wh(1000), Watts(50_000)), Meter(30, 1, 7, Wh(6000), Watts(0)))
+            .At(30, Meter(0, 2, 8, Wh(1000)), Meter(30, 2, 8, Wh(6000))).Finish();
+
+        charger.Kw("1", series: "outputPowerPerGunMax").ShouldBe([50]);
+        charger.Kw("2", series: "outputPowerPerGunMax").ShouldBe([10]);
+    }
+
+    [Fact]
+    public void Register_growth_outside_a_transaction_is_not_energy()
+    {
+        var charger = new OcppNode().At(
+            50, Start(0, 1, 1000), Meter(0.1, 1, 7, Wh(1000, Context("Transaction.Begin"))), Result(7), Stop(10, 7, 3000),
+            Meter(10.1, 1, 7, Wh(3000, Context("Transaction.End"))), Meter(15, 1, null, Wh(3004)), Start(20, 1, 9000, "s2"), Result(8, "s2"),
+            Stop(30, 8, 10_000));
+
+        charger.Finish().Kw("1").ShouldBe([3]);
+        charger.SessionKwh.ShouldBe([2, 1]);
+    }
+
+    [Fact]
+    public void An_idle_charger_draws_nothing_and_a_silent_charger_has_no_value() => new OcppNode()
+        .At(5, Status(5, 1, "Available")).At(70, Call("Heartbeat", "")).At(190, Call("Heartbeat", "")).Finish().Kw("1", 4).ShouldBe([0, 0, null, 0]);
+
+    [Fact]
+    public void A_stop_with_register_0_uses_the_last_reading()
+    {
+        var charger = new OcppNode().At(0, Start(0, 1, 5000), Result(7)).At(20, Meter(20, 1, 7, Wh(9000))).At(25, Stop(25, 7, 0)).Finish();
+
+        charger.Kw("1").ShouldBe([4]);
+        charger.SessionKwh.ShouldBe([4]);
+    }
+
+    [Fact]
+    public void A_last_reading_that_a_restart_may_have_outdated_is_not_reported_as_energy()
+    {
+        var charger = new OcppNode { Restarts = true }.At(0, Start(0, 1, 5000), Result(7))
+            .At(10, Meter(10, 1, 7, Wh(7000))).At(20, Meter(20, 1, 7, Wh(9000))).At(25, Stop(25, 7, 0))
+            .At(30, Start(30, 1, 9000, "s2"), Result(8, "s2")).At(35, Meter(35, 1, 8, Wh(9500))).At(40, Meter(40, 1, 8, Wh(10_000))).At(45, Stop(45, 8, 0));
+
+        charger.Finish().SessionKwh.ShouldBe([null, 1]);
+        charger.Kw("1").ShouldBe([5]);
+    }
+
+    [Fact]
+    public void A_lost_stop_does_not_affect_the_next_transaction()
+    {
+        var charger = new OcppNode().At(0, Start(0, 1, 5000), Result(7)).At(10, Meter(10, 1, 7, Wh(7000)))
+            .At(30, Start(30, 1, 8000, "s2"), Result(8, "s2")).At(40, Stop(40, 8, 9000)).Finish();
+
+        charger.Kw("1").ShouldBe([4]);
+        charger.SessionKwh.ShouldBe([1]);
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(4711)]
+    public void A_start_that_was_answered_with_an_error_finds_its_stop(int stopId)
+    {
+        var charger = new OcppNode().At(0, Start(0, 2, 5500, "other"), Result(7, "other"), Start(0, 1, 5000), "[4,'s','InternalError','',{}]")
+            .At(20, Stop(20, stopId, 6000)).At(21);
+
+        charger.Sessions.ShouldHaveSingleItem()["gunNo"]!.ToString().ShouldBe("1");
+        charger.Finish().Kw("1").ShouldBe([1]);
+    }
+
+    [Fact]
+    public void A_start_that_is_retried_after_an_error_is_one_transaction() => new OcppNode()
+        .At(0, Start(0, 1, 5000), "[4,'s','InternalError','',{}]").At(1, Start(0, 1, 5000, "s2"), Result(7, "s2")).At(20, Stop(20, 7, 6000))
+        .Finish().SessionKwh.ShouldBe([1]);
+
+    [Fact]
+    public void A_lost_result_only_delays_the_session() =>
+        new OcppNode().At(0, "[3,'x',{}]", Start(0, 1, 5000)).At(20, Stop(20, 7, 6000)).Finish().SessionKwh.ShouldBe([1]);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_reused_transaction_id_starts_a_new_session(bool hasResults)
+    {
+        var charger = new OcppNode();
+        foreach (var minute in (int[])[0, 30])
+            charger.At(minute, [Start(minute, 1, 0), .. hasResults ? (string[])[Result(1)] : []]).At(minute + 20, Stop(minute + 20, 1, 2000 + 100 * minute));
+
+        charger.Finish().SessionKwh.ShouldBe([2, 5]);
+        charger.Kw("1").ShouldBe([7]);
+    }
+
+    [Fact]
+    public void An_offline_queue_keeps_its_times_and_corrects_closed_hours()
+    {
+        var charger = new OcppNode().At(0, Status(0, 1, "Available")).At(300, Status(300, 1, "Available"))
+            .At(301, Start(30, 1, 1000), Result(7), Stop(90, 7, 9000, $",'transactionData':[{Element(60, Wh(7000))}]")).Finish();
+
+        charger.Kw("1", 2).ShouldBe([6, 2]);
+        charger.Warnings.ShouldNotContain("wrong-clock");
+    }
+
+    [Theory]
+    [InlineData(120)]
+    [InlineData(-25 * 365 * 1440)]
+    [InlineData(-OriginMs / 60_000 - 29)]
+    public void A_wrong_clock_is_corrected_by_the_record_timestamps(long offsetMinutes)
+    {
+        var charger = new OcppNode().At(30, Start(30 + offsetMinutes, 1, 1000), Result(7)).At(60, Meter(60 + offsetMinutes, 1, 7, Wh(7000)))
+            .At(95, Stop(90 + offsetMinutes, 7, 9000)).Finish();
+
+        charger.Kw("1", 2).ShouldBe([6, 2]);
+        charger.Sessions.ShouldHaveSingleItem()["endChargeTime"]!.ToString().ShouldBe(Local(90));
+        charger.Warnings.ShouldContain("wrong-clock");
+    }
+
+    [Fact]
+    public void An_invalid_sampled_value_is_reported_and_the_rest_of_its_message_is_used()
+    {
+        var charger = new OcppNode().At(30, Start(0, 1, 1000), Result(7), Stop(30, 7, 3000, $",'transactionData':[{Element(9, Watts(1, ",'unit':'V'"))}]"));
+
+        charger.At(200).SessionKwh.ShouldBe([2]);
+        charger.Node.DeadLetterReasons.ShouldBe(["bad-ocpp"]);
+    }
+
+    [Fact]
+    public void A_stop_that_fits_no_gun_becomes_a_dead_letter() => new OcppNode()
+        .At(0, Status(0, 1, "Available"), Status(0, 2, "Available"), Stop(0, 7, 3000)).At(13 * 60).Node.DeadLetterReasons.ShouldBe(["unknown-transaction"]);
+
+    [Fact]
+    public void A_session_that_is_repeated_after_the_allowed_lateness_is_not_reported_again()
+    {
+        string[] frames = [Start(0, 1, 1000), Result(7), Stop(30, 7, 3000)];
+
+        new OcppNode().At(30, frames).At(3000, Status(3000, 1, "Available")).At(3001, frames).At(3100).SessionKwh.ShouldBe([2]);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData(""", "idTag": true """, true)]
+    public void An_id_tag_reaches_a_module_only_if_it_is_declared(string options, bool isDeclared)
+    {
+        var charger = new OcppNode(options).At(
+            30, Call("Authorize", "'idTag':'SECRET'"), Start(0, 1, 1000, idTag: "SECRET"), Result(7), Stop(30, 7, 3000, ",'idTag':'SECRET'"),
+            Event("Started", 5, "t", 2, Wh(1)).Replace("'evse'", "'idToken':{'idToken':'SECRET','type':'ISO14443'},'evse'", StringComparison.Ordinal),
+            Event("Ended", 25, "t", null, Wh(9)), Status(30, 1, "Available")).Finish();
+
+        charger.Sessions.Select(session => (string?)session["idTag"]).ShouldBe(Enumerable.Repeat(isDeclared ? "SECRET" : null, 2));
+        charger.Node.Calls.Where(call => call.Input.ToJsonString().Contains("SECRET", StringComparison.Ordinal)).Select(call => call.Module).Distinct()
+            .ShouldBe(isDeclared ? ["sessions"] : []);
+    }
+
+    private static string TypeAt(int minute) => minute switch { 30 => "Started", 80 => "Ended", _ => "Updated" };
+
+    private static Func<int, int, string[]> V2(Func<int, int, string[]> values) =>
+        (at, wh) => [Event(TypeAt(at), at, "t", at == 30 ? 1 : null, values(at, wh))];
+
+    private static Func<int, int, string[]> V16(int startWh, int stopWh, Func<int, int, string[]> meterValues) => (at, wh) => at switch
+    {
+        30 => [Start(at, 1, startWh), Result(7), .. meterValues(at, wh)],
+        80 => [.. meterValues(at, wh), Stop(at, 7, stopWh)],
+        _ => meterValues(at, wh),
+    };
+}

@@ -1,0 +1,90 @@
+using Analytics.Actors.Core.Outputs;
+using static Analytics.Actors.Tests.Ocpp.OcppFrames;
+
+namespace Analytics.Actors.Tests.Ocpp;
+
+/// <summary>The views <c>status</c> and <c>errors</c>, and messages that no view needs.</summary>
+public sealed class OcppStatusTests
+{
+    [Fact]
+    public void Each_gun_has_its_newest_status_and_connector_0_is_no_gun()
+    {
+        var charger = new OcppNode { Restarts = true }.At(9, Status(0, 0, "Available"), Status(9, 1, "Charging"), Status(1, 2, "Available"))
+            .At(10, Status(5, 1, "Preparing"), Status(9, 1, "Charging")).Finish();
+
+        charger.List("status", "gunNo").ShouldBe(["1", "2"]);
+        charger.List("status", "status").ShouldBe(["Charging", "Available"]);
+    }
+
+    [Fact]
+    public void A_charger_that_uses_connector_0_for_its_only_connector_has_one_gun()
+    {
+        var charger = new OcppNode().At(0, Start(0, 0, 1000), Result(7), Status(0, 0, "Charging")).At(30, Stop(30, 7, 4000), Status(30, 0, "Available"));
+
+        charger.Finish().List("status", "status").ShouldBe(["Available"]);
+        charger.Kw("1").ShouldBe([3]);
+    }
+
+    [Fact]
+    public void Connector_0_of_a_charger_with_two_guns_adds_no_energy() => new OcppNode()
+        .At(0, Meter(0, 0, null, Wh(1000)), Status(0, 1, "Available"), Status(0, 2, "Available")).At(30, Meter(30, 0, null, Wh(9000)))
+        .Finish().Kw("1").ShouldBe([0]);
+
+    [Fact]
+    public void An_EVSE_is_occupied_while_its_other_connector_is_unavailable()
+    {
+        var charger = new OcppNode().At(1, Connector(0, 1, "Occupied"), Connector(1, 2, "Unavailable")).Finish();
+
+        charger.List("status", "status").ShouldBe(["Occupied"]);
+
+        static string Connector(int minute, int connector, string status) =>
+            Call("StatusNotification", $"'evseId':3,'connectorId':{connector},'connectorStatus':'{status}','timestamp':'{Time(minute)}'");
+    }
+
+    [Fact]
+    public void An_OCPP_2_1_availability_event_is_a_status()
+    {
+        var charger = new OcppNode().At(0, Notify(0, "Connector", "AvailabilityState", "Faulted")).Finish();
+
+        charger.List("status", "gunNo").ShouldBe(["2"]);
+        charger.List("status", "status").ShouldBe(["Faulted"]);
+        charger.List("errors", "terminalError").ShouldBe(["Faulted"]);
+    }
+
+    [Fact]
+    public void An_error_lasts_until_a_newer_status_clears_it()
+    {
+        var charger = new OcppNode { Restarts = true }.At(5, Status(5, 0, "Faulted", "HighTemperature"), Status(5, 1, "Faulted", "GroundFailure"))
+            .At(6, Status(4, 1, "Available"));
+        charger.List("errors", "hostError").ShouldBe(["HighTemperature"]);
+        charger.List("errors", "terminalError").ShouldBe(["GroundFailure"]);
+
+        charger.At(7, Status(7, 1, "Available")).List("errors", "terminalError").ShouldBeEmpty();
+        charger.List("errors", "hostError").ShouldBe(["HighTemperature"]);
+    }
+
+    [Fact]
+    public void A_problem_of_an_OCPP_2_component_is_an_error_until_it_ends()
+    {
+        var charger = new OcppNode().At(0, Notify(0, "RCD", "Tripped", "true"));
+        charger.List("errors", "terminalError").ShouldBe(["RCD.Tripped"]);
+
+        charger.At(1, Notify(1, "RCD", "Tripped", "false")).List("errors", "terminalError").ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Messages_that_no_view_needs_are_skipped_and_counted()
+    {
+        var charger = new OcppNode().At(
+            0, Call("DataTransfer", "'vendorId':'v'"), Call("UnlockConnector", "'connectorId':1"), "[3,'m',{'status':'Rejected'}]",
+            "[4,'m','NotSupported','',{}]", "[5,'m','FormatViolation','',{}]").Finish();
+
+        charger.Node.Events.OfType<RecordFiltered>().Count().ShouldBe(5);
+        charger.Node.Calls.ShouldBeEmpty();
+    }
+
+    private static string Notify(int minute, string component, string variable, string value) => Call(
+        "NotifyEvent",
+        $"'generatedAt':'{Time(minute)}','eventData':[{{'timestamp':'{Time(minute)}','trigger':'Delta','actualValue':'{value}',"
+        + $"'component':{{'name':'{component}','evse':{{'id':2,'connectorId':1}}}},'variable':{{'name':'{variable}'}}}}]");
+}
