@@ -60,6 +60,8 @@ internal sealed class OcppNode(string sessionOptions = "", int window = 48, doub
             .Select(hour => cells.TryGetValue((OcppFrames.Local(60 * hour), gun), out var kw) ? Math.Round(kw, 3) : (double?)null)];
     }
 
+    public string[] Statuses => [.. Inputs("status").Last()["status"]!.AsArray()[^1]!.AsArray().Select(value => value!.ToString())];
+
     /// <summary>The newest value of a list field of a view.</summary>
     public string[] List(string module, string field) => [.. Inputs(module).Last()[field]!.AsArray().Select(value => value!.ToString())];
 }
@@ -68,15 +70,20 @@ internal sealed class OcppNode(string sessionOptions = "", int window = 48, doub
 internal static class ModuleInputs
 {
     /// <summary>Returns the values of a keyed series by time and gun. A later input replaces the values of an earlier one.</summary>
-    public static Dictionary<(string Time, string Gun), double> Cells(IEnumerable<JsonObject> inputs, string series = "outputPowerPerGunAvg")
+    public static Dictionary<(string Time, string Gun), double> Cells(
+        IEnumerable<JsonObject> inputs, string series = "outputPowerPerGunAvg", Dictionary<(string, string), double>? cells = null)
     {
-        Dictionary<(string, string), double> cells = [];
+        cells ??= [];
         foreach (var input in inputs)
         {
             foreach (var (row, time) in input["sendTime"]!.AsArray().Index())
             {
                 foreach (var (column, gun) in input["gunNo"]!.AsArray().Index())
-                    if ((double?)input[series]![row]![column] is { } value) cells[(time!.ToString(), gun!.ToString())] = value;
+                {
+                    var cell = (time!.ToString(), gun!.ToString());
+                    if ((double?)input[series]![row]![column] is { } value) cells[cell] = value;
+                    else cells.Remove(cell);
+                }
             }
         }
 

@@ -90,15 +90,15 @@ public sealed class OcppSessionProperties
             }
         }
 
-        expected.Keys.Union(actual.Keys).Where(cell => Math.Abs(actual.GetValueOrDefault(cell) - expected.GetValueOrDefault(cell)) > 0.01)
-            .Select(cell => $"{cell}: {actual.GetValueOrDefault(cell)} instead of {expected.GetValueOrDefault(cell)}").Take(5).ShouldBeEmpty(name);
         var wanted = sessions.ConvertAll(session => Invariant($"{session.Gun} {Local(session.Start)} {Local(session.End)} {Math.Round(session.Wh) / 1000:F3}"));
         wanted.Except(reported).Select(missing => "missing " + missing).Concat(reported.Except(wanted)).Take(6).ShouldBeEmpty(name);
         reported.Count.ShouldBe(wanted.Count, name);
+        expected.Keys.Union(actual.Keys).Where(cell => Math.Abs(actual.GetValueOrDefault(cell) - expected.GetValueOrDefault(cell)) > 0.01)
+            .Select(cell => $"{cell}: {actual.GetValueOrDefault(cell)} instead of {expected.GetValueOrDefault(cell)}").Take(5).ShouldBeEmpty(name);
 
         void Collect()
         {
-            foreach (var (cell, kw) in ModuleInputs.Cells(charger.Inputs("power"))) actual[cell] = kw;
+            ModuleInputs.Cells(charger.Inputs("power"), cells: actual);
             reported.AddRange(charger.Sessions.Select(order =>
                 Invariant($"{order["gunNo"]} {order["startChargeTime"]} {order["endChargeTime"]} {(double?)order["chargedEnergy"]:F3}")));
             charger.Node.Calls.Clear();

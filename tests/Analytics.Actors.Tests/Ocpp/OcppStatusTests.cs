@@ -13,7 +13,7 @@ public sealed class OcppStatusTests
             .At(10, Status(5, 1, "Preparing"), Status(9, 1, "Charging")).Finish();
 
         charger.List("status", "gunNo").ShouldBe(["1", "2"]);
-        charger.List("status", "status").ShouldBe(["Charging", "Available"]);
+        charger.Statuses.ShouldBe(["Charging", "Available"]);
     }
 
     [Fact]
@@ -21,7 +21,7 @@ public sealed class OcppStatusTests
     {
         var charger = new OcppNode().At(0, Start(0, 0, 1000), Result(7), Status(0, 0, "Charging")).At(30, Stop(30, 7, 4000), Status(30, 0, "Available"));
 
-        charger.Finish().List("status", "status").ShouldBe(["Available"]);
+        charger.Finish().Statuses.ShouldBe(["Available"]);
         charger.Kw("1").ShouldBe([3]);
     }
 
@@ -35,7 +35,7 @@ public sealed class OcppStatusTests
     {
         var charger = new OcppNode().At(1, Connector(0, 1, "Occupied"), Connector(1, 2, "Unavailable")).Finish();
 
-        charger.List("status", "status").ShouldBe(["Occupied"]);
+        charger.Statuses.ShouldBe(["Occupied"]);
 
         static string Connector(int minute, int connector, string status) =>
             Call("StatusNotification", $"'evseId':3,'connectorId':{connector},'connectorStatus':'{status}','timestamp':'{Time(minute)}'");
@@ -47,7 +47,7 @@ public sealed class OcppStatusTests
         var charger = new OcppNode().At(0, Notify(0, "Connector", "AvailabilityState", "Faulted")).Finish();
 
         charger.List("status", "gunNo").ShouldBe(["2"]);
-        charger.List("status", "status").ShouldBe(["Faulted"]);
+        charger.Statuses.ShouldBe(["Faulted"]);
         charger.List("errors", "terminalError").ShouldBe(["Faulted"]);
     }
 

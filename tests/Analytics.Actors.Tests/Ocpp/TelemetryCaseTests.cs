@@ -42,7 +42,7 @@ public sealed class TelemetryCaseTests
 
         run.CheckSessions();
         var status = run.Inputs("status").Last();
-        Texts(status["gunNo"]).Zip(Texts(status["status"]))
+        Texts(status["gunNo"]).Zip(Texts(status["status"]![0]))
             .ShouldBe(run.Expected["statusAtEnd"]!.AsObject().Select(gun => (gun.Key, gun.Value!.ToString())));
     }
 
@@ -133,7 +133,7 @@ public sealed class TelemetryCaseTests
     public void A_lookup_finds_the_station_of_a_connector()
     {
         var topic = Grid("'source': 'CONNECTOR-POWER', 'station': { 'lookup': 'sites', 'by': 'ConnectorID' }, 'time': 'Hour'", "ConnectorID",
-            $"{{ 'from': 'AvgKw', {Avg} }}");
+            $"{{ 'from': 'AvgKw', {Avg}, 'kind': 'gauge', 'maxGap': '1h' }}");
         var run = new Case("12", topic, ["power"], lookups: """
             'sites': { 'source': 'STATION-INFO', 'transform': 'value.EquipmentInfos[].ConnectorInfos[].{id: ConnectorID, station: $.value.StationID}' }
             """);
@@ -188,7 +188,8 @@ public sealed class TelemetryCaseTests
             {
                 var (timestampMs, key) = ((long)record["timestamp"]!, record["key"] is { } text ? Encoding.UTF8.GetBytes(text.ToString()) : null);
                 Node.Advance(Math.Max(0, timestampMs - Node.NowMs));
-                Node.Append(new TopicPartition(record["topic"]!.ToString(), 0), key, Encoding.UTF8.GetBytes(record["value"]!.ToJsonString()), null, timestampMs);
+                var value = Encoding.UTF8.GetBytes(record["value"]!.ToJsonString());
+                Node.Append(new TopicPartition(record["topic"]!.ToString(), 0), key, value, null, timestampMs);
             }
 
             Node.Advance(65 * 60_000);

@@ -33,6 +33,9 @@ internal readonly record struct ComponentEvent(int Evse, string Component, bool 
 /// <summary>The fields of one OCPP-J message that the views use, for all versions. The instance is reused for the next message.</summary>
 internal sealed class OcppMessage
 {
+    // 2001-01-01. Clocks that were never set count from 1970 or 2000.
+    private const long UnsetBeforeMs = 978_307_200_000;
+
     private readonly char[] transactionId = new char[OcppValues.TextBytesMax];
     private int transactionIdLength;
 
@@ -89,11 +92,14 @@ internal sealed class OcppMessage
     /// <summary>Adds an offset to all times, and sorts the readings. A reading without a time gets the time of the message or of its record.</summary>
     public void ShiftTimes(long offsetMs, long recordMs)
     {
+        // A time that is still unset after the correction was taken before the clock was set.
+        if (TimeMs + offsetMs < UnsetBeforeMs) TimeMs = null;
         TimeMs = (TimeMs ?? (NewestMs is > long.MinValue and var newestMs ? newestMs : null)) + offsetMs;
         var readings = CollectionsMarshal.AsSpan(Readings);
         foreach (ref var reading in readings)
             reading = reading with { TimeMs = reading.TimeMs == long.MinValue ? TimeMs ?? recordMs : reading.TimeMs + offsetMs };
         if (readings.Length > 1) readings.Sort(static (left, right) => left.TimeMs.CompareTo(right.TimeMs));
+        Readings.RemoveAll(static reading => reading.TimeMs < UnsetBeforeMs);
     }
 
     public void Clear()

@@ -16,7 +16,7 @@ internal readonly struct ChargerRegisters(Charger charger)
     public double OfReading(TransactionState transaction, in MeterReading reading)
     {
         var kwh = reading.EnergyKwh;
-        if (!reading.HasRegister || StartOf(transaction, reading.TimeMs) is not { } start) return kwh;
+        if (!reading.HasRegister || StartOf(transaction, reading.TimeMs + 1) is not { } start) return kwh;
         // A register that stays at 0 while power flows is not connected to a meter.
         if (kwh == 0 && (start.StartKwh == 0 ? reading.PowerKw > 0 : !start.HasRegisterOffsetKwh)) return double.NaN;
         if (!start.HasRegisterOffsetKwh && kwh != start.StartKwh) (start.RegisterOffsetKwh, charger.IsChanged) = (OffsetOf(start, reading), true);
@@ -25,7 +25,7 @@ internal readonly struct ChargerRegisters(Charger charger)
 
     /// <summary>Returns the register of a meter value without a transaction id. It is NaN if the running transaction counts from 0.</summary>
     public double OfUnnamedReading(TransactionState transaction, in MeterReading reading) =>
-        StartOf(transaction, reading.TimeMs) is { StartKwh: 0, HasRegisterOffsetKwh: true } ? double.NaN : reading.EnergyKwh;
+        StartOf(transaction, reading.TimeMs + 1) is { StartKwh: 0, HasRegisterOffsetKwh: true } ? double.NaN : reading.EnergyKwh;
 
     /// <summary>Returns the register of a stop, which may have the scale of the start or of the meter values.</summary>
     public double OfStop(TransactionState transaction, long timeMs, double kwh)
@@ -35,9 +35,9 @@ internal readonly struct ChargerRegisters(Charger charger)
     }
 
     // On a topic without results, the start has no id until its transaction has stopped.
-    private TransactionState? StartOf(TransactionState transaction, long timeMs)
+    private TransactionState? StartOf(TransactionState transaction, long beforeMs)
     {
-        var start = transaction.HasStartMs ? transaction : charger.Transactions.StartBefore(transaction.Gun, timeMs);
+        var start = transaction.HasStartMs ? transaction : charger.Transactions.StartBefore(transaction.Gun, beforeMs);
         return start is { HasStartKwh: true } && (transaction.HasStartMs || start is { Id: "", HasStopMs: false }) ? start : null;
     }
 
