@@ -64,6 +64,14 @@ internal static class OcppValues
     /// <summary>Returns null, or why the value is not a time.</summary>
     public static string? TryTime(this ref Utf8JsonReader reader, ReadOnlySpan<byte> json, out long? timeMs)
     {
+        // The form that the specification requires has a parser that is faster than the general one.
+        if (reader is { TokenType: JsonTokenType.String, ValueSpan: [.., (byte)'Z'] or [.., (byte)'+' or (byte)'-', _, _, (byte)':', _, _] }
+            && reader.TryGetDateTimeOffset(out var exact) && exact.Year >= 2000)
+        {
+            timeMs = exact.ToUnixTimeMilliseconds();
+            return null;
+        }
+
         var start = (int)reader.TokenStartIndex;
         reader.Skip();
         var written = json[start..(int)reader.BytesConsumed];
