@@ -21,7 +21,7 @@ internal readonly record struct Sample(long TimeMs, SamplePhase Phase = SamplePh
 {
     /// <summary>Orders samples by time. The result is 0 for a repeat.</summary>
     public int Compare(in Sample other) =>
-        TimeMs != other.TimeMs ? TimeMs.CompareTo(other.TimeMs) : Phase != other.Phase ? Phase - other.Phase : Id.CompareTo(other.Id);
+        TimeMs != other.TimeMs ? TimeMs.CompareTo(other.TimeMs) : Phase != other.Phase ? (int)Phase - (int)other.Phase : Id.CompareTo(other.Id);
 }
 
 /// <summary>A reusable list of decoded samples with their values. An absent value is NaN.</summary>
