@@ -36,7 +36,8 @@ internal sealed class OcppNode(string sessionOptions = "", int window = 48, doub
     /// <summary>Advances to a minute, and delivers frames with that time as their record timestamp.</summary>
     public OcppNode At(double minute, params IEnumerable<string> frames)
     {
-        Node.Advance(Math.Max(0, OcppFrames.Ms(minute) - Node.NowMs));
+        // A pause of months has more periodic timers than one call allows.
+        while (OcppFrames.Ms(minute) - Node.NowMs is > 0 and var restMs) Node.Advance(Math.Min(restMs, 24 * 3_600_000));
         foreach (var frame in frames)
             Node.Append(new TopicPartition(Topic, 0), "CP1"u8.ToArray(), Encoding.UTF8.GetBytes(frame.Replace('\'', '"')), null, Node.NowMs);
         Node.Run();

@@ -98,7 +98,9 @@ internal readonly struct ChargerMetering(Charger charger)
             // Clock-aligned readings name no transaction, and some chargers keep sending the id of a transaction that has stopped.
             var transaction = named ?? Transactions.LatestOn(gun, reading.TimeMs);
             if (transaction is { HasStopMs: true } && reading.TimeMs > transaction.StopMs) transaction = null;
-            Sample(gun, transaction, reading, named is null || transaction is null ? SamplePhase.None : SamplePhase.Active);
+            // A power from the time of the start belongs to the transaction, also without its id.
+            var isActive = transaction is not null && (named is not null || (!reading.HasRegister && reading.TimeMs == transaction.StartMs));
+            Sample(gun, transaction, reading, isActive ? SamplePhase.Active : SamplePhase.None);
         }
     }
 
