@@ -81,7 +81,7 @@ internal sealed class SampleChunks(SampleBuffers buffers)
     private void Append(Chunk chunk, SampleCodec codec, in Sample sample, ReadOnlySpan<double> values)
     {
         var length = codec.Write(sample, values, buffers.Encoded);
-        if (chunk.Length + length > chunk.Bytes.Length) Array.Resize(ref chunk.Bytes, (chunk.Length + length) * 3 / 2);
+        if (chunk.Length + length > chunk.Bytes.Length) Array.Resize(ref chunk.Bytes, (chunk.Length + length) * 9 / 8 + 16);
         buffers.Encoded.AsSpan(0, length).CopyTo(chunk.Bytes.AsSpan(chunk.Length));
         chunk.Length += length;
         chunk.Count++;

@@ -8,9 +8,10 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// </summary>
 internal sealed class SampleJournal
 {
-    /// <summary>The size limit of each level in bytes. The values minimize the bytes written per sample for a snapshot of about 80 KB.</summary>
-    private static readonly int[] Capacities = [128, 700, 3_200, 9_000];
+    /// <summary>The size limit of each level in bytes. Larger levels write fewer bytes per sample, but take more memory.</summary>
+    private static readonly int[] Capacities = [128, 500, 1_300, 2_400];
 
+    // The snapshot size for which the limits are tuned.
     private const double ReferenceSnapshotBytes = 80_000;
 
     private readonly byte[][] levels = [.. Capacities.Select(_ => Array.Empty<byte>())];
