@@ -17,7 +17,7 @@ internal sealed class SampleJournal
     private readonly byte[][] levels = [.. Capacities.Select(_ => Array.Empty<byte>())];
     private int changedLevels;
 
-    // For a larger snapshot, each level is larger than the previous one by this additional factor, which spreads the cost evenly over the levels.
+    // For a larger snapshot, each level is larger than the previous one by this additional factor. The last level grows with the snapshot.
     private double growth = 1;
 
     public static int LevelCount => Capacities.Length;
@@ -59,7 +59,7 @@ internal sealed class SampleJournal
     public void Restart(long epochMs) => (NeedsSnapshot, EpochMs, changedLevels) = (false, epochMs, LevelCount);
 
     /// <summary>Adapts the size limits of the levels to the size of the snapshot.</summary>
-    public void ScaleTo(int snapshotBytes) => growth = Math.Pow(Math.Max(1, snapshotBytes / ReferenceSnapshotBytes), 1.0 / (LevelCount + 1));
+    public void ScaleTo(int snapshotBytes) => growth = Math.Pow(Math.Max(1, snapshotBytes / ReferenceSnapshotBytes), 1.0 / LevelCount);
 
     /// <summary>Returns how many levels, counted from the first, have changed since the last call.</summary>
     public int TakeChangedLevels()
