@@ -8,15 +8,16 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// </summary>
 internal sealed class SampleJournal
 {
-    /// <summary>The size limit of each level in bytes. The values minimize the bytes written per sample for a snapshot of about 80 KB.</summary>
-    private static readonly int[] Capacities = [128, 700, 3_200, 9_000];
+    /// <summary>The size limit of each level in bytes. Larger levels write fewer bytes per sample, but take more memory.</summary>
+    private static readonly int[] Capacities = [128, 500, 1_300, 2_400];
 
+    // The snapshot size for which the limits are tuned.
     private const double ReferenceSnapshotBytes = 80_000;
 
     private readonly byte[][] levels = [.. Capacities.Select(_ => Array.Empty<byte>())];
     private int changedLevels;
 
-    // For a larger snapshot, each level is larger than the previous one by this additional factor, which spreads the cost evenly over the levels.
+    // For a larger snapshot, each level is larger than the previous one by this additional factor. The last level grows with the snapshot.
     private double growth = 1;
 
     public static int LevelCount => Capacities.Length;
@@ -58,7 +59,7 @@ internal sealed class SampleJournal
     public void Restart(long epochMs) => (NeedsSnapshot, EpochMs, changedLevels) = (false, epochMs, LevelCount);
 
     /// <summary>Adapts the size limits of the levels to the size of the snapshot.</summary>
-    public void ScaleTo(int snapshotBytes) => growth = Math.Pow(Math.Max(1, snapshotBytes / ReferenceSnapshotBytes), 1.0 / (LevelCount + 1));
+    public void ScaleTo(int snapshotBytes) => growth = Math.Pow(Math.Max(1, snapshotBytes / ReferenceSnapshotBytes), 1.0 / LevelCount);
 
     /// <summary>Returns how many levels, counted from the first, have changed since the last call.</summary>
     public int TakeChangedLevels()
