@@ -63,6 +63,12 @@ internal sealed class SampleList(int width)
         Count--;
     }
 
+    public void RemoveFirst(int count)
+    {
+        Move(count, 0);
+        Count -= count;
+    }
+
     /// <summary>Returns the index of the first sample that does not precede the given one. The list must be sorted.</summary>
     public int Find(in Sample sample)
     {

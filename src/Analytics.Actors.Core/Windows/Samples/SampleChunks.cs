@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// </summary>
 internal sealed class SampleChunks(SampleBuffers buffers)
 {
-    private const int ChunkSamples = 128;
+    private const int ChunkSamples = 192;
 
     private readonly List<Chunk> chunks = [];
 
@@ -24,9 +24,6 @@ internal sealed class SampleChunks(SampleBuffers buffers)
     /// <summary>A stored sample that the caller has marked. It becomes null when that sample is dropped, or when a sample up to it changes.</summary>
     public Sample? UnchangedThrough { get; set; }
 
-    /// <summary>The latest time that the samples of the oldest chunk describe.</summary>
-    public long OldestChunkReachMs => chunks[0].ReachMs;
-
     public long SizeBytes => chunks.Sum(chunk => chunk.Bytes.Length + 80L);
 
     public ReadOnlySpan<byte> BytesOf(int chunk) => chunks[chunk].Bytes.AsSpan(0, chunks[chunk].Length);
@@ -39,9 +36,12 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         return buffers.Decoded;
     }
 
-    public void RemoveOldestChunk()
+    /// <summary>Removes samples from the start of the oldest chunk.</summary>
+    /// <param name="samples">The decoded oldest chunk.</param>
+    public void RemoveOldest(SampleList samples, int count)
     {
-        chunks.RemoveAt(0);
+        samples.RemoveFirst(count);
+        Rewrite(0, samples);
         if (chunks.Count == 0 || (UnchangedThrough is { } marked && marked.Compare(chunks[0].First) < 0)) UnchangedThrough = null;
     }
 
@@ -116,7 +116,6 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         buffers.Encoded.AsSpan(0, length).CopyTo(chunk.Bytes.AsSpan(chunk.Length));
         chunk.Length += length;
         chunk.Count++;
-        chunk.ReachMs = Math.Max(chunk.ReachMs, buffers.ReachOf(sample, values));
     }
 
     private void Rewrite(int index, SampleList samples)
@@ -145,7 +144,6 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         public readonly Sample First = first;
         public byte[] Bytes = [];
         public int Length, Count;
-        public long ReachMs = long.MinValue;
     }
 }
 

@@ -13,6 +13,9 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     // Samples that are this recent are often still out of order, so they are not cached.
     private const long CacheDelayMs = 10 * 60_000;
 
+    // Settling a part of a chunk encodes the rest again, which is not worthwhile for a few samples.
+    private const int SettledAtOnceMin = 32;
+
     private readonly TrackAggregates settled = new(buffers.Layout, isKeyed: key.Length > 0);
 
     // The aggregators after the recent samples up to Recent.UnchangedThrough. They save a closing period from aggregating all recent samples again.
@@ -32,21 +35,23 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     /// <summary>True if the track contributes nothing to the periods from this time on.</summary>
     public bool EndsBefore(long timeMs) => Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator?.NeededUntilMs >= timeMs);
 
-    /// <summary>Settles the chunks that describe only time before the horizon.</summary>
+    /// <summary>Settles the oldest samples that describe only time before the horizon.</summary>
     /// <param name="forget">Called for each settled sample that has an id.</param>
     public void Settle(long horizonMs, in Periods periods, Action<long> forget)
     {
-        while (Recent.Count > 0 && Recent.OldestChunkReachMs < horizonMs)
+        while (Recent.Count > 0 && Recent.OldestMs < horizonMs)
         {
-            var samples = Recent.Decode(0);
-            for (var index = 0; index < samples.Count; index++)
+            var (samples, count) = (Recent.Decode(0), 0);
+            while (count < samples.Count && buffers.ReachOf(samples[count], samples.ValuesOf(count)) < horizonMs) count++;
+            if (count < Math.Min(samples.Count, SettledAtOnceMin)) return;
+            for (var index = 0; index < count; index++)
             {
                 settled.Add(samples[index], samples.ValuesOf(index), periods);
+                SettledMs = Math.Max(SettledMs, buffers.ReachOf(samples[index], samples.ValuesOf(index)));
                 if (samples[index].Id != 0) forget(samples[index].Id);
             }
 
-            SettledMs = Math.Max(SettledMs, Recent.OldestChunkReachMs);
-            Recent.RemoveOldestChunk();
+            Recent.RemoveOldest(samples, count);
         }
     }
 
