@@ -91,6 +91,26 @@ public class SampledSeriesTests
         node.Calls.ShouldHaveSingleItem().Input["v"]!.ToJsonString().ShouldBe("[[7]]");
     }
 
+    [Theory]
+    [InlineData(15, false)]
+    [InlineData(60, false)]
+    [InlineData(60, true)]
+    public void The_timer_waits_for_the_reading_that_completes_a_counter(int intervalMinutes, bool restarts)
+    {
+        var node = Start(PipelineOf(Counter, window: 1));
+        node.Advance(7 * MinuteMs);
+        for (var minute = 7; minute < 250; minute += intervalMinutes)
+        {
+            Send(node, (minute, minute));
+            if (restarts) node.Restart();
+            node.Advance(intervalMinutes * MinuteMs);
+        }
+
+        node.Calls.Select(call => call.Input["v"]!.ToJsonString()).ShouldBe(["[[53]]", "[[60]]", "[[60]]", "[[60]]"]);
+        node.Advance(60 * MinuteMs);
+        Values(node).ShouldBe("[[7]]");
+    }
+
     [Fact]
     public void A_session_without_a_length_on_a_boundary_belongs_to_the_next_period()
     {

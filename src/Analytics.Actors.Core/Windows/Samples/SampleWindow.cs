@@ -29,6 +29,9 @@ internal sealed class SampleWindow : TopicWindow
     // A late sample has changed a closed period since the last period closed.
     private bool isCorrected;
 
+    // For a grid with a counter, the time between the newest sample and the previous sample of its key. It is at most one period.
+    private int intervalSeconds;
+
     public SampleWindow(WindowContext context) : base(context) => (samples, periods) = (new SampleSet(context.Samples.Buffers), new Periods(context.Axis));
 
     /// <summary>The number of rows that the window stores in addition to its first row: the older journal levels and the snapshot.</summary>
@@ -83,7 +86,7 @@ internal sealed class SampleWindow : TopicWindow
     /// <summary>When the next period closes if no sample arrives, or <see cref="DueTimes.Never"/>.</summary>
     /// <param name="sinceMs">The earliest time from which inactivity counts.</param>
     public long CloseDueMs(long sinceMs) =>
-        IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : Math.Max(arrivedMs, sinceMs) + SpanWindow.IdleMs + NextEndMs - newestMs;
+        IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : Math.Max(arrivedMs, sinceMs) + SpanWindow.IdleMs + IdleWaitMs;
 
     /// <summary>Closes the periods that are due because the station is idle.</summary>
     public void CloseIdle(long sinceMs, long nowMs) =>
@@ -121,7 +124,7 @@ internal sealed class SampleWindow : TopicWindow
     internal void Restore(SampledState state, Func<int, byte[]?>? extraRow)
     {
         (newestMs, arrivedMs, oldestMs, reported) = (state.NewestMs, state.ArrivedMs, state.NewestMs + state.OldestMs, [.. state.Reported]);
-        (closedUntilMs, isCorrected) = (periods.Floor(state.NewestMs + state.ClosedUntilMs), state.Corrected);
+        (closedUntilMs, isCorrected, intervalSeconds) = (periods.Floor(state.NewestMs + state.ClosedUntilMs), state.Corrected, state.IntervalSeconds);
         if ((state.Snapshot ?? (extraRow?.Invoke(ExtraRowCount) is { } row ? SampleSnapshot.Parser.ParseFrom(row) : null)) is not { } snapshot) return;
         var levels = Enumerable.Range(0, SampleJournal.LevelCount).Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
         samples.Restore(snapshot, levels, journal, periods);
@@ -138,6 +141,9 @@ internal sealed class SampleWindow : TopicWindow
 
     private long NextEndMs => closedUntilMs == Never ? Never : periods.StartOf(periods.IndexOf(closedUntilMs) + 1);
 
+    // Only the first reading after the end of a period completes a counter's growth, so the timer waits until that reading is overdue.
+    private long IdleWaitMs => NextEndMs > newestMs ? Math.Max(NextEndMs - newestMs, intervalSeconds * 1_100L) : NextEndMs - newestMs;
+
     private Rejection? Add(SampleReader read, long horizonMs, long nowMs, ref bool isChanged)
     {
         if (Check(read, horizonMs) is { } reason) return reason;
@@ -149,6 +155,7 @@ internal sealed class SampleWindow : TopicWindow
             if (read.IsHandover) sample = sample with { TimeMs = Math.Max(sample.TimeMs, samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never) };
             var reachMs = read.Buffers.ReachOf(sample, values);
             if (!read.IsHandover && Context.Times.IsTooOld(reachMs)) continue;
+            if (reachMs > newestMs && Layout.HasCounter) intervalSeconds = SecondsSincePrevious(key, reachMs);
             if (samples.Add(key, sample, values)) journal.Add(key, sample, values, read.Buffers);
             // An outdated version moves the watermark as it would have done if it had arrived first.
             else if (reachMs <= newestMs && sample.TimeMs >= oldestMs) continue;
@@ -162,6 +169,9 @@ internal sealed class SampleWindow : TopicWindow
 
         return null;
     }
+
+    private int SecondsSincePrevious(string key, long timeMs) =>
+        (int)((timeMs - Math.Max(samples.Tracks.GetValueOrDefault(key)?.NewestMs ?? Never, timeMs - periods.Axis.PeriodMs)) / 1_000);
 
     private Rejection? Check(SampleReader read, long horizonMs)
     {
@@ -238,7 +248,7 @@ internal sealed class SampleWindow : TopicWindow
         Sampled = new SampledState
         {
             NewestMs = newestMs, ArrivedMs = arrivedMs, ClosedUntilMs = closedUntilMs - newestMs, OldestMs = oldestMs - newestMs, Reported = { reported },
-            Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected,
+            Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected, IntervalSeconds = intervalSeconds,
         },
     }.ToByteArray();
 }

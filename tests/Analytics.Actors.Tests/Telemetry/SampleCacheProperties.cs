@@ -1,0 +1,49 @@
+using static Analytics.Actors.Tests.Telemetry.StoredSampleWindow;
+
+namespace Analytics.Actors.Tests.Telemetry;
+
+/// <summary>A window that has aggregated its recent samples period by period must equal a window that aggregates them all at once.</summary>
+public class SampleCacheProperties
+{
+    private const long MidnightMs = 1_762_214_400_000, MinuteMs = 60_000, StepMs = 20_000;
+
+    private const string Series = """
+        { "from": "kw", "as": "mean", "kind": "gauge", "maxGap": "40min" },
+        { "from": "kw", "as": "max", "kind": "gauge", "aggregate": "max" },
+        { "from": "register", "as": "increase", "kind": "counter", "max": 1000 },
+        { "from": "status", "as": "share", "kind": "state", "in": ["1"] },
+        { "from": "kwh", "as": "spread", "kind": "delta", "until": "end" }
+        """;
+
+    public static TheoryData<int> Cases => new(Enumerable.Range(0, 8));
+
+    [Theory]
+    [MemberData(nameof(Cases))]
+    public void The_grid_equals_that_of_the_restored_window(int number)
+    {
+        var random = TestSeed.Random(number);
+        var (latenessHours, period, window) = (number % 2 == 0 ? 3 : 6, number % 4 < 2 ? "15min" : "1h", number < 4 ? 4 : 40);
+        var pipeline = PipelineOf(Series, $$""" "lateness": "{{latenessHours}}h" """, period, window);
+        var (live, restored) = (new StoredSampleWindow(pipeline), new StoredSampleWindow(pipeline));
+        var comparisons = 0;
+        for (var step = 0; step < 4_000; step += random.Next(400) == 0 ? 200 : 1)
+        {
+            // Some samples are late, and the register is silent for hours while the other fields continue.
+            var at = random.Next(150) == 0 ? Math.Max(0, step - random.Next(400)) : step;
+            var timeMs = MidnightMs + at * StepMs;
+            var register = at / 700 % 3 == 1 ? "null" : $"{(random.Next(300) == 0 ? 0 : 1_000 + at)}";
+            var span = random.Next(100) == 0 ? $$""","kwh":9,"end":{{timeMs + random.Next(1, 90) * MinuteMs}}""" : "";
+            live.Apply(timeMs + 120 * MinuteMs,
+                $$"""{"gun":1,"t":{{timeMs}},"kw":{{random.Next(50)}},"register":{{register}},"status":"{{at / 50 % 2}}"{{span}}}""");
+            if (step % 37 != 0 || !live.Window.HasInput) continue;
+            live.Checkpoint();
+            restored.Rows.Clear();
+            foreach (var (row, state) in live.Rows) restored.Rows[row] = state;
+            restored.Load();
+            live.Grid.ToJsonString().ShouldBe(restored.Grid.ToJsonString(), $"after step {step}");
+            comparisons++;
+        }
+
+        comparisons.ShouldBeGreaterThan(20);
+    }
+}
