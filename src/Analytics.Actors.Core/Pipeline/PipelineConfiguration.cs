@@ -320,7 +320,9 @@ internal sealed record TopicConfiguration
     /// <summary>True if this configuration is one of the <see cref="PipelineConfiguration.DeviceWindows"/>.</summary>
     public bool IsDeviceWindow { get; init; }
 
-    /// <summary>True if records of the source open the batches of this topic. Otherwise each station opens its own batches when modules are triggered.</summary>
+    /// <summary>
+    /// True if records of the source open the batches of this topic. Otherwise each station opens its own batches when modules are triggered.
+    /// </summary>
     public bool BatchesByRecord => !TriggersOnPeriod && Lookup is null && Ocpp is null && !IsDeviceWindow;
 
     /// <summary>For a sampled grid, the path of the id by which a new version of a sample replaces the previous one.</summary>

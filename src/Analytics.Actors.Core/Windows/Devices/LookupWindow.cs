@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
