@@ -136,6 +136,8 @@ internal sealed class ConfigurationValue
 
     public string Display => text?.Text ?? ConfigurationProblems.Show(Element);
 
+    public void Warn(string rule) => problems.Warn(Path, Display, rule);
+
     /// <summary>Reports that this value violates a rule.</summary>
     public void Reject(string rule) =>
         problems.AddFrom(text?.Origin ?? problems.File, Path, Display, Kind == JsonValueKind.Null ? $"{rule} (omit the key to use the default)" : rule);

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Windows.Devices;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Outputs;
@@ -68,18 +67,6 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     {
         ForwardedBytes += parts.CalculateSize();
         Waiting(forwarded, MessageChannel.Events, parts.Topic, parts.Partition, to).Add(parts);
-    }
-
-    /// <summary>Sends an item from a device to a station or to another device, with the next checkpoint. The message may go to this shard itself.</summary>
-    public void Forward(string station, string topic, ReadOnlySpan<byte> item, in ItemOrigin origin, string? traceParent)
-    {
-        var parts = new RecordParts
-        {
-            Topic = origin.Source.Topic, Incarnation = origin.Source.Incarnation, Partition = origin.Source.Partition, Offset = origin.Offset,
-            TimestampMs = origin.TimestampMs, PreviousOffset = -1, Rules = settings.ConfigurationVersion, FromDevice = true, TraceParent = traceParent ?? "",
-            Parts = { new Part { Station = station, Index = origin.Index, Items = { ByteString.CopyFrom(item) }, ItemTopics = { topic } } },
-        };
-        Forward(Murmur2.Partition(station, settings.ShardCount), parts);
     }
 
     /// <summary>Puts a record for an output topic into the outbox; one that is too large to send becomes a dead letter, and has no origin.</summary>

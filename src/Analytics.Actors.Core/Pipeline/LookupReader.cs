@@ -38,6 +38,20 @@ internal static class LookupReader
         return (window?.Lookup, path);
     }
 
+    /// <summary>Makes the device part of the keys of a grid, because the devices of a station often use the same connector numbers.</summary>
+    public static TopicConfiguration SeparateDevices(TopicConfiguration topic, string by, ConfigurationValue station)
+    {
+        if (topic.Grid is not { } grid) return topic;
+        if (grid.RowSeries.Count > 0)
+        {
+            station.Warn("the devices of a station overwrite each other in \"rowSeries\". If a station can have several devices, "
+                + (grid.Keys is null ? $"declare \"keys\": \"{by}\" and " : "") + "move these series to \"series\"");
+        }
+
+        if (grid.Keys is null || grid.Keys == by || grid.KeyParts.Contains(by)) return topic;
+        return topic with { Grid = grid with { KeyParts = [by, .. grid.KeyParts] } };
+    }
+
     private static TopicConfiguration Read(string name, ConfigurationObject section, LocalClock timeZone, IdCase idCase)
     {
         var file = section.Find("file");

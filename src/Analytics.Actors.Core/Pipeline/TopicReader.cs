@@ -119,6 +119,7 @@ internal static class TopicReader
         };
         topic = ReadSampling(section, topic);
         if (ocpp is not null) topic = OcppPresets.Complete(topic, section);
+        if (lookup is not null && by is not null && ocpp is null) topic = LookupReader.SeparateDevices(topic, by, station!);
         // A transform returns an item or a list of items.
         if (topic.Transform is not null && !section.Has("envelope")) topic = topic with { Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)] };
         if (topic.Tariff is { Count: 0 } && topic.Fields.Count == 0)

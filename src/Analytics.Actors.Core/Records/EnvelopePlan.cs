@@ -53,9 +53,10 @@ internal sealed class EnvelopePlan
         StationNames = topic.StationPaths.Where(path => !path.Contains('.')).Select(Encoding.UTF8.GetBytes).ToArray();
         NestedStations = StationNames.Length == topic.StationPaths.Count ? null : new FieldLocator(topic.StationPaths);
         StationPaths = topic.StationPaths;
+        var subject = topic.Lookup is not null ? "device" : topic.OcppViews.Count > 0 ? "charger" : "station";
         NoId = new Rejection("no-id",
-            $"No station id was found in the item, the enclosing record or the record key (expected field: {string.Join(", ", StationPaths)}).");
-        NullId = new Rejection("invalid-id", $"The station id is null, and no other id was found (expected field: {string.Join(", ", StationPaths)}).");
+            $"No {subject} id was found in the item, the enclosing record or the record key (expected field: {string.Join(", ", StationPaths)}).");
+        NullId = new Rejection("invalid-id", $"The {subject} id is null, and no other id was found (expected field: {string.Join(", ", StationPaths)}).");
         Order = topic.OrderField is null ? null : new FieldLocator([topic.OrderField]);
         var output = OutputRank == NoRank ? [] : new[] { "output"u8.ToArray() };
         Roles = [.. StationNames.Concat(members.Select(member => member.Name)).Concat(output).Select(RoleOf)

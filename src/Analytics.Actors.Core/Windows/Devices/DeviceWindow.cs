@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;
@@ -64,4 +65,8 @@ internal abstract class DeviceWindow(WindowContext context) : TopicWindow(contex
     /// <summary>Returns a copy of a JSON object with another field in front.</summary>
     public static byte[] WithField(ReadOnlySpan<byte> field, ReadOnlySpan<byte> item) =>
         [(byte)'{', .. field, (byte)',', .. item[(item.IndexOf((byte)'{') + 1)..]];
+
+    /// <summary>Returns a copy of a JSON object in which one value is replaced.</summary>
+    public static byte[] WithValue(ReadOnlySpan<byte> item, JsonSlice old, ReadOnlySpan<byte> value) =>
+        [.. item[..old.Start], .. value, .. item[(old.Start + old.Of(item).Length)..]];
 }

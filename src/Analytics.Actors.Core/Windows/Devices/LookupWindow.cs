@@ -1,8 +1,10 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
@@ -23,6 +25,8 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     // A table changes only with the pipeline, which does not wake passivated devices.
     private const long TableCheckMs = 30_000;
+
+    private static readonly ConditionalWeakTable<TopicConfiguration, FieldLocator> DeviceFields = new();
 
     private LookupState state = new();
     private long checkedMs, heldBytes;
@@ -79,6 +83,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         else if (item.IsEmpty) RemoveAll(origin, output);
         else if (entry.IsConditional) Assign("", entry.Owner, origin.TimestampMs);
         else Assign(entry.Station, entry.Station.Length > 0 ? entry.Owner : "", StartOf(entry.Owner, origin, output.Device));
+        StatusRoutes.Follow(state.Routes, StationAt(output.Device, long.MaxValue) ?? "", origin, output);
         Release(output);
         return true;
     }
@@ -164,8 +169,35 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     private void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output)
     {
-        if (topic.Grid is not { IsSampled: true }) output.Forward(station, topic, item, origin);
-        else IsDirty |= SeriesRoutes.Forward(state.Routes, station, topic, topic.TimeZone ?? Context.Clock, item, origin, output);
+        if (topic is { Ocpp: null, Grid: not null }) item = WithDevice(topic, item, output.Device);
+        if (topic.Grid is { IsSampled: true })
+        {
+            new SeriesRoutes(state.Routes, topic, origin, output).Forward(station, topic.TimeZone ?? Context.Clock, item);
+            IsDirty = true;
+        }
+        else if (StatusRoutes.Handles(topic))
+        {
+            var present = StationAt(output.Device, long.MaxValue);
+            StatusRoutes.Forward(state.Routes, present ?? station, topic, item, origin, output);
+            if (present is null) StatusRoutes.Follow(state.Routes, "", origin, output);
+            IsDirty = true;
+        }
+        else
+        {
+            output.Forward(station, topic, item, origin);
+        }
+    }
+
+    // A grid tells devices apart by a field of the item, but the id may have come from the enclosing record or the record key.
+    private static ReadOnlySpan<byte> WithDevice(TopicConfiguration topic, ReadOnlySpan<byte> item, string device)
+    {
+        var found = DeviceFields.GetValue(topic, static topic => new FieldLocator(topic.StationPaths)).First(item);
+        if (found.HasValue || item.Trim(" \t\r\n"u8) is not [(byte)'{', .. var fields] || !fields.Contains((byte)':')) return item;
+        byte[] value = [.. JsonBuilder.Quote(device)];
+        if (found.IsPresent) return WithValue(item, found, value);
+        var names = topic.StationPaths[0].Split('.');
+        for (var index = names.Length - 1; index > 0; index--) value = [(byte)'{', .. JsonBuilder.Quote(names[index]), (byte)':', .. value, (byte)'}'];
+        return WithField([.. JsonBuilder.Quote(names[0]), (byte)':', .. value], item);
     }
 
     private void RejectOldest(string why, IDeviceOutput output)

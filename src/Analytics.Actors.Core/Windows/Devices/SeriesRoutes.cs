@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -7,27 +6,33 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Samples;
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 
 namespace Analytics.Actors.Core.Windows.Devices;
 
 /// <summary>
-/// Divides the samples of a device between its stations by event time. When the device moves, its newest sample ends the series at the old station and
-/// begins it at the new one. Each interval between two samples therefore counts at exactly one station, also if samples arrive late.
+/// Divides the samples of a device between its stations by event time. When the device moves, a counter is divided at its newest plausible reading, and
+/// all other series at the newest sample of the key. Each interval therefore counts at exactly one station, also if samples arrive late.
 /// </summary>
-internal static class SeriesRoutes
+internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfiguration topic, ItemOrigin origin, IDeviceOutput output)
 {
     private const int RoutesMax = 1_000, StepsMax = 16;
 
-    private static readonly byte[] End = Encoding.UTF8.GetBytes($"\"{SampleLayout.HandoverField}\":\"end\"");
-    private static readonly byte[] Begin = Encoding.UTF8.GetBytes($"\"{SampleLayout.HandoverField}\":\"begin\"");
+    private readonly SampleLayout layout = SampleLayout.For(topic);
 
-    /// <summary>Forwards an item of a sampled grid. Returns true if the routes have changed.</summary>
-    /// <param name="station">The station that the lookup names for the item's record.</param>
-    public static bool Forward(
-        IList<SeriesRouteState> routes, string station, TopicConfiguration topic, LocalClock clock, ReadOnlySpan<byte> item, in ItemOrigin origin,
-        IDeviceOutput output)
+    /// <summary>Returns the route of a key, and adds it if it is new.</summary>
+    public static SeriesRouteState RouteOf(IList<SeriesRouteState> routes, string topic, byte[] key)
     {
-        var layout = SampleLayout.For(topic);
+        if (routes.FirstOrDefault(route => route.Topic == topic && route.Key.Span.SequenceEqual(key)) is { } known) return known;
+        if (routes.Count == RoutesMax) routes.RemoveAt(0);
+        routes.Add(new SeriesRouteState { Topic = topic, Key = UnsafeByteOperations.UnsafeWrap(key) });
+        return routes[^1];
+    }
+
+    /// <summary>Forwards an item of a sampled grid.</summary>
+    /// <param name="station">The station that the lookup names for the item's record.</param>
+    public void Forward(string station, LocalClock clock, ReadOnlySpan<byte> item)
+    {
         var found = JsonSlice.Buffer(stackalloc JsonSlice[32], layout.Locator.SlotCount);
         layout.Locator.TryLocate(item, found);
         var timeMs = layout.TimeSlot >= 0 && found[layout.TimeSlot].HasValue && EventTime.TryRead(found[layout.TimeSlot].Of(item), clock, out var ownMs)
@@ -35,93 +40,155 @@ internal static class SeriesRoutes
         // A time far in the future would tie all later samples to the present station.
         if (timeMs - origin.TimestampMs > 3_600_000) timeMs = origin.TimestampMs;
 
-        var route = RouteOf(routes, topic.Name, KeyOf(layout, item, found));
-        if (route.Steps.FirstOrDefault(step => timeMs <= step.UntilMs) is { } earlier)
-        {
-            output.Forward(earlier.Station, topic, item, origin);
-            if (earlier != route.Steps[^1] || timeMs < earlier.UntilMs) return false;
-        }
-        else
-        {
-            if (route.Steps.Count == 0 || route.Steps[^1].Station != station) HandOver(routes, route, station, topic, origin, output);
-            output.Forward(station, topic, item, origin);
-        }
+        var route = RouteOf(routes, topic.Name, KeyOf(item, found));
+        if (route.Steps.Count == 0) route.Steps.Add(new RouteStepState { Station = station, UntilMs = timeMs });
+        else if (timeMs > route.Steps[^1].UntilMs && route.Steps[^1].Station != station) Move(route, station);
+        var sample = new CarriedItemState { Item = ByteString.CopyFrom(item), TimestampMs = origin.TimestampMs, TimeMs = timeMs };
+        var isNewest = timeMs >= route.Steps[^1].UntilMs;
+        if (isNewest) (route.NewestItem, route.NewestTimestampMs, route.Steps[^1].UntilMs) = (sample.Item, origin.TimestampMs, timeMs);
+        Deliver(route, sample, found);
 
-        // The new station needs a counter reading to start from, so an item without one does not replace an item that has one.
-        var hasCounter = false;
+        var phase = layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [var digit] ? (SamplePhase)(digit - '0') : SamplePhase.None;
         for (var column = 0; column < layout.Columns.Length; column++)
-            hasCounter |= layout.Columns[column].Kind == SeriesKind.Counter && found[layout.ColumnSlots[column]].HasValue;
-        if (route.HasCounter && !hasCounter)
         {
-            if (layout.HasState) NoteState(RouteOf(routes, topic.Name, StateKeyOf(route)), item, origin.TimestampMs, timeMs);
-            return true;
+            if (CarriedOf(route, column) is not { } carried) continue;
+            var (definition, slice) = (layout.Columns[column], found[layout.ColumnSlots[column]]);
+            var value = slice.IsPresent ? slice.Of(item) : definition.Default;
+            if (definition.Kind == SeriesKind.Counter) CarriedReadings.Add(carried, layout, column, sample, value, phase);
+            else if (phase == SamplePhase.Stop && isNewest) carried.Newest = null;
+            else if (definition.Kind == SeriesKind.State ? !value.IsEmpty && !JsonText.IsNull(value) : CarriedReadings.HasNumber(value, definition))
+                AddLevel(carried, column, sample);
+        }
+    }
+
+    // A late item can lie after the division of a counter and before the division of the other series.
+    private void Deliver(SeriesRouteState route, CarriedItemState sample, ReadOnlySpan<JsonSlice> found)
+    {
+        var station = route.Steps.First(step => sample.TimeMs <= step.UntilMs).Station;
+        var elsewhere = 0UL;
+        for (var column = 0; column < layout.Columns.Length && route.Steps.Count > 1; column++)
+        {
+            if (layout.Columns[column].Kind != SeriesKind.Counter || !found[layout.ColumnSlots[column]].HasValue) continue;
+            var other = (CarriedOf(route, column)!.Steps.FirstOrDefault(step => sample.TimeMs <= step.UntilMs) ?? route.Steps[^1]).Station;
+            if (other == station) continue;
+            elsewhere |= Handover.BitOf(column);
+            if (other.Length > 0) Send(other, new Handover(HandoverKind.Part, Handover.BitOf(column)), sample);
         }
 
-        (route.NewestItem, route.NewestTimestampMs, route.HasCounter) = (ByteString.CopyFrom(item), origin.TimestampMs, hasCounter);
-        route.Steps[^1].UntilMs = timeMs;
-        return true;
+        if (elsewhere == 0) output.Forward(station, topic, sample.Item.Span, origin);
+        else Send(station, new Handover(HandoverKind.Part, ~elsewhere), sample);
     }
 
-    private static void HandOver(
-        IList<SeriesRouteState> routes, SeriesRouteState route, string station, TopicConfiguration topic, in ItemOrigin origin, IDeviceOutput output)
+    // A late value can be the one that held when the device moved.
+    private void AddLevel(CarriedSeriesState carried, int column, CarriedItemState sample)
     {
-        var untilMs = 0L;
-        if (route.Steps is [.., var before])
+        if (!(sample.TimeMs < carried.Newest?.TimeMs)) carried.Newest = sample;
+        foreach (var step in carried.Steps)
+            if (step.FromMs <= sample.TimeMs && sample.TimeMs <= step.UntilMs) BeginLevel(step, column, sample);
+    }
+
+    // The other keys move too, because the state of a silent key would hold at the old station.
+    private void Move(SeriesRouteState moved, string station)
+    {
+        var from = moved.Steps[^1].Station;
+        HandOver(moved, station);
+        if (!layout.HasState) return;
+        foreach (var route in routes)
         {
-            untilMs = before.UntilMs;
-            var state = Find(routes, route.Topic, StateKeyOf(route)) is { } later && later.Steps[0].UntilMs > untilMs ? later : null;
-            Repeat(route, End, before.Station, topic, origin, output);
-            Repeat(state, End, before.Station, topic, origin, output);
-            // A device may return before it has sent another reading. The series must then begin after the end that this station already has.
-            if (route.Steps.Any(step => step.Station == station && step.UntilMs == before.UntilMs)) MoveNewest(route, SampleLayout.For(topic), ++untilMs);
-            Repeat(route, Begin, station, topic, origin, output);
-            Repeat(state, Begin, station, topic, origin, output);
+            // A key that has not reported since its previous move has no interval to divide.
+            if (route.Steps is [.., var before, var last] && before.UntilMs == last.UntilMs) continue;
+            if (route.Topic == topic.Name && route.Steps[^1].Station == from) HandOver(route, station);
+        }
+    }
+
+    private void HandOver(SeriesRouteState route, string station)
+    {
+        var old = route.Steps[^1];
+        var newest = new CarriedItemState { Item = route.NewestItem, TimestampMs = route.NewestTimestampMs, TimeMs = old.UntilMs };
+        var time = layout.TimeSlot < 0 ? ByteString.Empty : ByteString.CopyFrom(CarriedReadings.Find(layout, newest, layout.TimeSlot).Of(newest.Item.Span));
+        Send(old.Station, new Handover(HandoverKind.End), newest);
+        for (var column = 0; column < layout.Columns.Length; column++)
+        {
+            if (CarriedOf(route, column) is not { } carried) continue;
+            if (layout.Columns[column].Kind == SeriesKind.Counter)
+            {
+                BeginCounter(route, carried, column, station);
+                continue;
+            }
+
+            var step = new RouteStepState { Station = station, FromMs = long.MinValue, UntilMs = old.UntilMs, Time = time, TimestampMs = newest.TimestampMs };
+            Append(carried.Steps, step);
+            if (carried.Newest is { } level) BeginLevel(step, column, level);
         }
 
-        route.Steps.Add(new RouteStepState { Station = station, UntilMs = untilMs });
-        if (route.Steps.Count > StepsMax) route.Steps.RemoveAt(0);
+        // The new station needs to know whether a transaction is running.
+        if (layout.TracksTransactions) Send(station, new Handover(HandoverKind.Begin), newest);
+        Append(route.Steps, new RouteStepState { Station = station, UntilMs = old.UntilMs });
     }
 
-    private static void Repeat(SeriesRouteState? route, byte[] marker, string station, TopicConfiguration topic, in ItemOrigin origin, IDeviceOutput output)
+    private void BeginLevel(RouteStepState step, int column, CarriedItemState level)
     {
-        if (route is null) return;
-        output.Forward(station, topic, DeviceWindow.WithField(marker, route.NewestItem.Span), origin with { TimestampMs = route.NewestTimestampMs });
+        step.FromMs = level.TimeMs;
+        var ageMs = step.UntilMs - level.TimeMs;
+        if (layout.Columns[column].Kind == SeriesKind.Gauge && !layout.Aggregations.Any(used => used.Column == column && ageMs <= used.Sampling.MaxGapMs))
+            return;
+        var handover = new Handover(ageMs == 0 ? HandoverKind.Begin : HandoverKind.Hold, Handover.BitOf(column));
+        Send(step.Station, handover, ageMs == 0 ? level : At(level, step.UntilMs, step.Time.Span, step.TimestampMs));
     }
 
-    private static void MoveNewest(SeriesRouteState route, SampleLayout layout, long timeMs)
+    private void BeginCounter(SeriesRouteState route, CarriedSeriesState carried, int column, string station)
     {
-        var item = route.NewestItem.Span;
-        var found = new JsonSlice[layout.Locator.SlotCount];
-        layout.Locator.TryLocate(item, found);
-        route.NewestTimestampMs++;
-        if (layout.TimeSlot < 0 || found[layout.TimeSlot] is not { HasValue: true } time) return;
-        var text = Encoding.UTF8.GetBytes(timeMs.ToString(CultureInfo.InvariantCulture));
-        route.NewestItem = ByteString.CopyFrom([.. item[..time.Start], .. text, .. item[(time.Start + time.Of(item).Length)..]]);
+        if (carried.Newest is not { } reading) return;
+        Append(carried.Steps, new RouteStepState { Station = route.Steps[^1].Station, UntilMs = reading.TimeMs });
+        // A device may return before it has sent another reading. The counter must then begin after the end that this station already has.
+        if (route.Steps.LastOrDefault(step => step.Station == station)?.UntilMs is { } endMs && endMs >= reading.TimeMs)
+        {
+            carried.Newest = reading = At(reading, endMs + 1, [], endMs + 1);
+            Append(carried.Steps, new RouteStepState { UntilMs = reading.TimeMs });
+            if (carried.Suspect?.TimeMs <= reading.TimeMs) carried.Suspect = null;
+        }
+
+        var bit = Handover.BitOf(column);
+        Send(station, new Handover(HandoverKind.Begin, bit), reading);
+        if (carried.PeakRate > 0) Send(station, new Handover(HandoverKind.Rate, bit, carried.PeakRate), reading);
+        if (carried.Suspect is { } suspect) Send(station, new Handover(HandoverKind.Begin, bit), suspect);
     }
 
-    // A state that follows the newest counter reading would hold at the old station for ever. Its item is kept in a second route, with its time.
-    private static void NoteState(SeriesRouteState state, ReadOnlySpan<byte> item, long timestampMs, long timeMs)
+    // The station resolves a local time in its own time zone, so the text of the time field is used where there is one.
+    private CarriedItemState At(CarriedItemState sample, long timeMs, ReadOnlySpan<byte> time, long timestampMs)
     {
-        if (state.Steps.Count == 0) state.Steps.Add(new RouteStepState { UntilMs = timeMs });
-        if (timeMs < state.Steps[0].UntilMs) return;
-        (state.NewestItem, state.NewestTimestampMs, state.Steps[0].UntilMs) = (ByteString.CopyFrom(item), timestampMs, timeMs);
+        var moved = new CarriedItemState(sample) { TimeMs = timeMs, TimestampMs = timestampMs };
+        if (layout.TimeSlot < 0) return moved;
+        if (time.IsEmpty || JsonText.IsNull(time)) time = Encoding.UTF8.GetBytes(FormattableString.Invariant($"{timeMs}"));
+        if (CarriedReadings.Find(layout, sample, layout.TimeSlot) is { IsPresent: true } own)
+            moved.Item = ByteString.CopyFrom(DeviceWindow.WithValue(sample.Item.Span, own, time));
+        else moved.TimestampMs = timeMs;
+        return moved;
     }
 
-    // Every other key is empty or ends with a slash.
-    private static byte[] StateKeyOf(SeriesRouteState route) => [.. route.Key.Span, (byte)'#'];
+    private void Send(string station, Handover handover, CarriedItemState sample) =>
+        output.Forward(station, topic, DeviceWindow.WithField(handover.ToField(), sample.Item.Span), origin with { TimestampMs = sample.TimestampMs });
 
-    private static SeriesRouteState? Find(IList<SeriesRouteState> routes, string topic, byte[] key) =>
-        routes.FirstOrDefault(route => route.Topic == topic && route.Key.Span.SequenceEqual(key));
-
-    private static SeriesRouteState RouteOf(IList<SeriesRouteState> routes, string topic, byte[] key)
+    // Returns null for an amount, which does not carry over in time.
+    private CarriedSeriesState? CarriedOf(SeriesRouteState route, int column)
     {
-        if (Find(routes, topic, key) is { } known) return known;
-        if (routes.Count == RoutesMax) routes.RemoveAt(0);
-        routes.Add(new SeriesRouteState { Topic = topic, Key = UnsafeByteOperations.UnsafeWrap(key) });
-        return routes[^1];
+        if (layout.Columns[column] is not { Kind: SeriesKind.Counter or SeriesKind.Gauge or SeriesKind.State, Signature: var signature }) return null;
+        // Columns that differ only in their limits have the same signature.
+        var rank = 0;
+        for (var before = 0; before < column; before++) rank += layout.Columns[before].Signature == signature ? 1 : 0;
+        foreach (var known in route.Carried)
+            if (known.Column == signature && rank-- == 0) return known;
+        route.Carried.Add(new CarriedSeriesState { Column = signature });
+        return route.Carried[^1];
     }
 
-    private static byte[] KeyOf(SampleLayout layout, ReadOnlySpan<byte> item, ReadOnlySpan<JsonSlice> found)
+    private static void Append(RepeatedField<RouteStepState> steps, RouteStepState step)
+    {
+        steps.Add(step);
+        if (steps.Count > StepsMax) steps.RemoveAt(0);
+    }
+
+    private byte[] KeyOf(ReadOnlySpan<byte> item, ReadOnlySpan<JsonSlice> found)
     {
         byte[] key = [];
         foreach (var slot in layout.KeySlots) key = [.. key, .. found[slot].Of(item).Trim((byte)'"'), (byte)'/'];

@@ -84,7 +84,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         }
 
         // Any message shows that the charger is alive, so the period is 0 kW unless a measurement says otherwise.
-        if (layout.TracksTransactions && Aggregate == SeriesAggregate.Mean && sample.Phase != SamplePhase.End) AddTo(periods.IndexOf(timeMs), 0, periods);
+        if (layout.TracksTransactions && Aggregate == SeriesAggregate.Mean) AddTo(periods.IndexOf(timeMs), 0, periods);
     }
 
     /// <summary>Ends the current run of samples at this time. Nothing is held or interpolated beyond it.</summary>
@@ -93,6 +93,23 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         if (Kind == SeriesKind.Counter) ConfirmSuspect(periods);
         else HoldUntil(timeMs, periods);
         (previous, beforeReset) = (double.NaN, double.NaN);
+    }
+
+    /// <summary>Takes a sample that marks the arrival of the key from another station, or its departure.</summary>
+    public void HandOver(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
+    {
+        if (sample.Phase == SamplePhase.PeakRate)
+        {
+            if (values[definition.Column] > peakRate) peakRate = values[definition.Column];
+            return;
+        }
+
+        // The next station judges a suspect reading, and has the levels of a period that begins with the departure.
+        suspect = double.NaN;
+        Interrupt(sample.TimeMs, periods);
+        var period = periods.IndexOf(sample.TimeMs);
+        if (Kind is SeriesKind.Gauge or SeriesKind.State && periods.StartOf(period) == sample.TimeMs && !double.IsNaN(cells[period]))
+            cells.At(period, periods.First) = double.NaN;
     }
 
     /// <summary>Extends the last value of a gauge or state to this time.</summary>

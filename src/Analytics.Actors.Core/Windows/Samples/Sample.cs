@@ -12,6 +12,9 @@ internal enum SamplePhase : byte
 
     /// <summary>The key has moved to another station. No earlier value carries over.</summary>
     End = 4,
+
+    /// <summary>The values are not readings, but the highest rates that the counters had at the previous station.</summary>
+    PeakRate = 5,
 }
 
 /// <summary>The identity of a sample within its key. Its values are stored separately, one per <see cref="SampleColumn"/>.</summary>

@@ -30,6 +30,10 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     private readonly byte[] keyBytes = new byte[KeyBytesMax];
     private readonly Dictionary<string, string> knownKeys = new(Utf8Names.Comparer);
 
+    // The devices of a station number their items independently, so the device is part of an id.
+    private readonly FieldLocator? device = topic.Lookup is null ? null : new FieldLocator(topic.StationPaths);
+    private Handover handover;
+
     // The last local time in the record, the instant that it was resolved to, and a hash of the first key with that time.
     private (long LocalMs, long UtcMs, uint Key)? resolved;
 
@@ -41,7 +45,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     public List<string> Keys { get; } = [];
 
     /// <summary>True if a device has repeated the item because it moved to another station.</summary>
-    public bool IsHandover { get; private set; }
+    public bool IsHandover => handover.Kind > HandoverKind.Part;
 
     /// <summary>Returns null, or why the item cannot be used.</summary>
     /// <param name="isFirst">False if the previous item belongs to the same record.</param>
@@ -55,7 +59,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         var timeMs = recordMs;
         if (layout.TimeSlot >= 0 && ReadTime(item, found[layout.TimeSlot], recordMs, ref timeMs) is { } badTime) return badTime;
 
-        IsHandover = found[layout.HandoverSlot].HasValue;
+        handover = Handover.Read(found[layout.HandoverSlot].Of(item));
         var sample = new Sample(timeMs, PhaseOf(item));
         var keys = layout.KeySlots is [.., var keySlot] ? found[keySlot] : default;
         var keyCount = !keys.HasValue ? 0 : keys.Kind == JsonTokenType.StartArray ? JsonList.Count(keys.Of(item)) : 1;
@@ -110,7 +114,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
 
     private SamplePhase PhaseOf(ReadOnlySpan<byte> item)
     {
-        if (found[layout.HandoverSlot].Of(item).SequenceEqual("\"end\""u8)) return SamplePhase.End;
+        if (handover.Kind == HandoverKind.End) return SamplePhase.End;
+        if (handover.Kind == HandoverKind.Rate) return SamplePhase.PeakRate;
+        if (handover.Kind == HandoverKind.Hold) return SamplePhase.None;
         return layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [>= (byte)'1' and <= (byte)'3' and var digit]
             ? (SamplePhase)(digit - '0') : SamplePhase.None;
     }
@@ -119,7 +125,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     {
         if (layout.IdSlot < 0 || !found[layout.IdSlot].HasValue || IsHandover) return sample;
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(TextOf(found[layout.IdSlot].Of(item)), hash);
+        var id = TextOf(found[layout.IdSlot].Of(item));
+        SHA256.HashData(device is null ? id : [.. TextOf(device.First(item).Of(item)), 0, .. id], hash);
         return sample with { Id = (BinaryPrimitives.ReadInt64LittleEndian(hash) + 2L * index) | 1, VersionMs = recordMs };
     }
 
@@ -152,8 +159,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         for (var at = 0; at < values.Length; at++)
         {
             var column = layout.Columns[at];
-            // A handover repeats only the values that carry over in time. An amount would count twice.
-            if (column.IsKeyed != index >= 0 || (IsHandover && column.Kind is SeriesKind.Delta or SeriesKind.Value)) continue;
+            if (column.IsKeyed != index >= 0 || !handover.Includes(at)) continue;
             var slice = found[layout.ColumnSlots[at]];
             if (column.IsKeyed && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength)
                 return wrongLength;
@@ -161,6 +167,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             if (json.IsEmpty || JsonText.IsNull(json)) continue;
             var invalid = column.IsSpanLength ? ReadLength(json, column, timeMs, out values[at]) : ReadValue(json, column, out values[at]);
             if (invalid is not null) return invalid;
+            if (handover.Kind == HandoverKind.Rate) values[at] = handover.PeakRate;
             hasValue |= !column.IsSpanLength && !double.IsNaN(values[at]);
         }
 

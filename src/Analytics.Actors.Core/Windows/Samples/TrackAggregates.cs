@@ -30,11 +30,18 @@ internal sealed class TrackAggregates(Aggregator?[] all)
     public void Add(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
     {
         var phase = sample.Phase;
+        if (phase is SamplePhase.PeakRate or SamplePhase.End)
+        {
+            foreach (var aggregator in all) aggregator?.HandOver(sample, values, periods);
+            if (phase == SamplePhase.End) Activity = SamplePhase.None;
+            return;
+        }
+
         // A jump of the register before a start, or between a stop and the next start, is not energy.
         if (phase == SamplePhase.Start && Activity == SamplePhase.None) Interrupt(sample.TimeMs, periods);
         foreach (var aggregator in all) aggregator?.Add(sample, values, phase == SamplePhase.None && Activity == SamplePhase.Stop, periods);
-        if (phase is SamplePhase.Stop or SamplePhase.End) Interrupt(sample.TimeMs, periods);
-        if (phase != SamplePhase.None) Activity = phase == SamplePhase.End ? SamplePhase.None : phase;
+        if (phase == SamplePhase.Stop) Interrupt(sample.TimeMs, periods);
+        if (phase != SamplePhase.None) Activity = phase;
     }
 
     private void Interrupt(long timeMs, in Periods periods)
