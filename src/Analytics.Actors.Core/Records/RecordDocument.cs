@@ -27,8 +27,7 @@ internal static class RecordDocument
     public static ReadOnlyMemory<byte> ForDeadLetter(in LogRecord record)
     {
         var isUnambiguous = record.Key is null && record.Headers is null && !record.Value.Span.StartsWith(Prefix);
-        // The host decodes a replayed value only if it begins with its schema id.
-        if (isUnambiguous || record.Encoded?.Failure is not null || record.Value.Length > DeadLetter.KeptBytesMax) return record.Value;
+        if (isUnambiguous || record.Value.Length > DeadLetter.KeptBytesMax) return record.Value;
         var isText = Utf8.IsValid(record.Value.Span) && !record.Value.Span.Contains((byte)0);
         return JsonTokens.Serialize(new JObject
         {

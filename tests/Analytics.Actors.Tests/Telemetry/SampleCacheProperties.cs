@@ -22,7 +22,7 @@ public class SampleCacheProperties
     public void The_grid_equals_that_of_the_restored_window(int number)
     {
         var random = TestSeed.Random(number);
-        var (latenessHours, period, window) = (number % 2 == 0 ? 3 : 6, number % 4 < 2 ? "15min" : "1h", number < 4 ? 4 : 40);
+        var (latenessHours, period, window) = (number % 2 == 0 ? 4 : 6, number % 4 < 2 ? "15min" : "1h", number < 4 ? 4 : 40);
         var pipeline = PipelineOf(Series, $$""" "lateness": "{{latenessHours}}h" """, period, window);
         var (live, restored) = (new StoredSampleWindow(pipeline), new StoredSampleWindow(pipeline));
         var comparisons = 0;

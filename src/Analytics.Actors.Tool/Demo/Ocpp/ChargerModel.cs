@@ -1,5 +1,6 @@
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
+/// <summary>The protocol version that a simulated charger speaks.</summary>
 internal enum OcppVersion { V16, V201, V21 }
 
 /// <summary>Behavior of real chargers and central systems that a consumer of their frames must handle.</summary>
