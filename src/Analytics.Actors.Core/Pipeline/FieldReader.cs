@@ -93,6 +93,9 @@ internal static class FieldReader
             ("time", FieldType.Time), ("localTime", FieldType.LocalTime)) ?? FieldType.Any;
         var numbers = ReadNumbers(section);
         var sampling = SeriesSampling.Read(section, features.HasFlag(FieldFeatures.Numbers));
+        var counter = sampling?.Kind == SeriesKind.Counter ? numbers : null;
+        section.Forbid("scale", counter?.Scale < 0, "must be positive for a counter, because a counter only grows");
+        section.Forbid("max", counter?.Max <= 0, "must be positive for a counter, because it is the highest plausible increase per hour");
         if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number) given.Reject("must be a number");
         section.Forbid("indexOf", !features.HasFlag(FieldFeatures.Computed), "this shape does not support computed fields");
         section.Forbid("type", !features.HasFlag(FieldFeatures.Type), "is not allowed here, because the shape determines the type of its series");

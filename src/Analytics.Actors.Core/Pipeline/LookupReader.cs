@@ -34,7 +34,8 @@ internal static class LookupReader
         var path = by is null ? null : FieldReader.Path(by);
         if (isOcpp && path is not (null or OcppPresets.ChargerField)) by!.Reject($"must be \"{OcppPresets.ChargerField}\" for an OCPP view");
         if (named?.Text("the name of a lookup") is not { } name) return (null, path);
-        if (!lookups.TryGetValue(name, out var window)) named.Reject($"unknown lookup{NearestName.Suggest(name, lookups.Keys)}");
+        var known = lookups.Count == 0 ? "Declare it in \"lookups\"" : $"The lookups are \"{string.Join("\", \"", lookups.Keys)}\"";
+        if (!lookups.TryGetValue(name, out var window)) named.Reject($"unknown lookup. {known}{NearestName.Suggest(name, lookups.Keys)}");
         return (window?.Lookup, path);
     }
 

@@ -157,7 +157,7 @@ internal static class TopicReader
         if (value?.Text("a JMESPath expression", Transform.LengthMax) is not { } text) return null;
         try
         {
-            _ = new Transform(text);
+            Transform.Check(text);
         }
         catch (TransformException invalid)
         {
@@ -179,8 +179,9 @@ internal static class TopicReader
         var triggers = section.Find("triggers");
         var onPeriod = triggers is null ? isSampled : triggers.TryString(out var text) && text == "period";
         section.Forbid("triggers", onPeriod && !isSampled, $"\"period\" {NeedsKind}");
-        var isOtherWord = isSampled && !onPeriod && triggers is { Kind: not (JsonValueKind.True or JsonValueKind.False) };
-        section.Forbid("triggers", isOtherWord, "must be \"period\", true or false");
+        var isOtherWord = !onPeriod && triggers is { Kind: not (JsonValueKind.True or JsonValueKind.False) };
+        section.Forbid("triggers", isOtherWord,
+            isSampled ? "must be \"period\", true or false" : "must be true or false, or \"period\" if a series has a \"kind\"");
         return topic with
         {
             IdField = section.Find("id") is { } id ? FieldReader.Path(id) : null,

@@ -1,4 +1,3 @@
-using System.Reflection;
 using DevLab.JmesPath.Expressions;
 using Newtonsoft.Json.Linq;
 
@@ -28,14 +27,30 @@ internal sealed class SliceExpression(JmesPathSliceProjection slice) : JmesPathE
     }
 }
 
-/// <summary>The operator <c>//</c>. The library's operator rounds towards zero and limits the result to 32 bits.</summary>
-internal sealed class FloorDivision(JmesPathIntegerDivisionExpression division)
-    : JmesPathArithmeticExpression(OperandOf(division, nameof(Left)), OperandOf(division, nameof(Right)))
+/// <summary>The operators <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.</summary>
+internal sealed class Division(JmesPathExpression dividend, string symbol, JmesPathExpression divisor) : JmesPathArithmeticExpression(dividend, divisor)
 {
-    protected override double Compute(double left, double right) => Math.Floor(left / right);
+    /// <summary>
+    /// Returns the text that the library parses in place of <c>//</c> or <c>%</c>, to which it gives a higher precedence than to <c>/</c>. The text is two
+    /// divisions with the operator between them, and <see cref="Of"/> joins them again.
+    /// </summary>
+    public static string Spell(string symbol) => $" / '{symbol}' / ";
 
-    protected override string Format() => $"{Left} // {Right}";
+    public static Division Of(JmesPathDivisionExpression division)
+    {
+        var operands = ExpressionTree.ChildrenOf(division);
+        return operands[0] is JmesPathDivisionExpression && ExpressionTree.ChildrenOf(operands[0]) is [var left, JmesPathRawString text]
+            && (string?)text.Transform(JmesPathArgument.True).Token is ("//" or "%") and var spelled
+            ? new Division(left, spelled, operands[1]) : new Division(operands[0], "/", operands[1]);
+    }
 
-    private static JmesPathExpression OperandOf(JmesPathCompoundExpression parent, string name) =>
-        (JmesPathExpression)typeof(JmesPathCompoundExpression).GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(parent)!;
+    protected override double Compute(double left, double right) => symbol switch
+    {
+        _ when right == 0 => throw new TransformException("not-a-number, division by zero"),
+        "/" => left / right,
+        "//" => Math.Floor(left / right),
+        _ => left % right is var rest && rest != 0 && rest < 0 != right < 0 ? rest + right : rest,
+    };
+
+    protected override string Format() => $"{Left} {symbol} {Right}";
 }

@@ -30,12 +30,37 @@ internal sealed partial class Transform
         TransformFunctions.Register(library.FunctionRepository, budget);
         try
         {
-            expression = MeteredExpression.Wrap(library.Parse(ForLibrary(text)), budget);
+            // The first parse reports syntax errors at their positions in the original text.
+            var prepared = ForLibrary(text);
+            library.Parse(prepared);
+            prepared = Token().Replace(prepared, token => token.Value is "//" or "%" ? Division.Spell(token.Value) : token.Value);
+            expression = MeteredExpression.Wrap(library.Parse(prepared), budget);
         }
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
         {
             throw new TransformException(DescribeSyntaxError(text, cause.Message), cause);
         }
+    }
+
+    /// <summary>Checks an expression that is evaluated on the document of a record.</summary>
+    /// <exception cref="TransformException">The expression is invalid, or reads a field that the document never has.</exception>
+    public static void Check(string text)
+    {
+        var transform = new Transform(text);
+        var library = new JmesPath();
+        TransformFunctions.Register(library.FunctionRepository, transform.budget);
+        var fields = ExpressionTree.FieldsOf(library.Parse(ForLibrary(text)));
+        var index = fields.FindIndex(field => field is { IsOfRoot: true, Name: not ("key" or "headers" or "timestamp" or "value") });
+        if (index < 0) return;
+
+        var name = fields[index].Name;
+        var place = Token().Matches(text)
+            .Where(token => token.Value.Trim('"') == name && text.AsSpan(token.Index + token.Length).TrimStart() is not [':' or '(', ..])
+            .ElementAtOrDefault(fields.Take(index).Count(field => field.Name == name));
+        var advice = name is "true" or "false" or "null" ? $"Write a literal in backticks, as `{name}`"
+            : $"Write a string in single quotes, as '{name}', and a field of the value as value.{place?.Value ?? name}";
+        throw new TransformException(
+            $"error at position {(place?.Index ?? 0) + 1}: a record has no field \"{name}\", only key, headers, timestamp and value. {advice}");
     }
 
     /// <param name="recordBytes">The size of the record, which determines the work limit.</param>
@@ -102,7 +127,7 @@ internal sealed partial class Transform
     [GeneratedRegex(@"(?:function named|the function) (\w+)")]
     private static partial Regex FunctionName();
 
-    [GeneratedRegex("""`(?:\\.|[^`\\])*`|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\$?\w+|\S""", RegexOptions.Singleline)]
+    [GeneratedRegex("""`(?:\\.|[^`\\])*`|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\$?\w+|//|\S""", RegexOptions.Singleline)]
     private static partial Regex Token();
 
     [GeneratedRegex(@"""\d{4}-\d\d-\d\dT\d")]

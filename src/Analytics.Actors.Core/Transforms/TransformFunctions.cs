@@ -27,6 +27,8 @@ internal static class TransformFunctions
         // The library reads "$" in a replacement as a regular expression does, and merges nested values.
         Add("replace", 3, 4, args => Replace(args, budget));
         Add("merge", 1, int.MaxValue, Merge);
+        // The library fails for a repeated name.
+        Add("from_items", 1, 1, FromItems);
         // The library converts integers to 32 bits, which fails for times in milliseconds, and cannot find the highest or lowest string.
         Add("abs", 1, 1, args => args[0].Token is JValue { Value: long integer and > long.MinValue } ? Math.Abs(integer) : Abs(args[0]));
         Add("sort", 1, 1, args => new JArray(Sorted("sort", args)));
@@ -53,6 +55,7 @@ internal static class TransformFunctions
 
     private static JToken Pow(JmesPathFunctionArgument[] args)
     {
+        if (args[0].Token.Type == JTokenType.Null || args[1].Token.Type == JTokenType.Null) return JValue.CreateNull();
         if (!IsNumber(args[0].Token) || !IsNumber(args[1].Token)) throw WrongType("pow", "two numbers");
         var result = Math.Pow((double)args[0].Token, (double)args[1].Token);
         return double.IsFinite(result) ? result : throw new TransformException("not-a-number, the result of pow is not a finite number");
@@ -85,6 +88,19 @@ internal static class TransformFunctions
         }
 
         return merged;
+    }
+
+    private static JObject FromItems(JmesPathFunctionArgument[] args)
+    {
+        const string Expected = "an array of [name, value] pairs";
+        var fields = new JObject();
+        foreach (var item in args[0].Token as JArray ?? throw WrongType("from_items", Expected))
+        {
+            if (item is not JArray { Count: 2, First: JValue { Value: string name } } pair) throw WrongType("from_items", Expected);
+            fields[name] = pair[1];
+        }
+
+        return fields;
     }
 
     private static List<JToken> Sorted(string name, JmesPathFunctionArgument[] args)
