@@ -27,25 +27,33 @@ internal sealed class SliceExpression(JmesPathSliceProjection slice) : JmesPathE
     }
 }
 
-/// <summary>The operators <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.</summary>
-internal sealed class Division(JmesPathExpression dividend, string symbol, JmesPathExpression divisor) : JmesPathArithmeticExpression(dividend, divisor)
+/// <summary>The operators <c>*</c>, <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.</summary>
+/// <remarks>
+/// The library gives each of these operators its own precedence, and a minus sign a lower one. It therefore parses them as a chain of divisions with
+/// the operators as strings: <c>a * -b</c> becomes <c>a / '*' / '-' / b</c>. <see cref="Of"/> builds the intended tree from that chain.
+/// </remarks>
+internal sealed class Product(JmesPathExpression first, string symbol, JmesPathExpression second) : JmesPathArithmeticExpression(first, second)
 {
-    /// <summary>
-    /// Returns the text that the library parses in place of <c>//</c> or <c>%</c>, to which it gives a higher precedence than to <c>/</c>. The text is two
-    /// divisions with the operator between them, and <see cref="Of"/> joins them again.
-    /// </summary>
-    public static string Spell(string symbol) => $" / '{symbol}' / ";
+    /// <summary>Returns the text that the library parses in place of an operator or a minus sign.</summary>
+    public static string Spell(string symbol) => symbol == "-" ? " '-' / " : $" / '{symbol}' / ";
 
-    public static Division Of(JmesPathDivisionExpression division)
+    public static JmesPathExpression Of(JmesPathDivisionExpression chain)
     {
-        var operands = ExpressionTree.ChildrenOf(division);
-        return operands[0] is JmesPathDivisionExpression && ExpressionTree.ChildrenOf(operands[0]) is [var left, JmesPathRawString text]
-            && (string?)text.Transform(JmesPathArgument.True).Token is ("//" or "%") and var spelled
-            ? new Division(left, spelled, operands[1]) : new Division(operands[0], "/", operands[1]);
+        var (rest, operand) = Split(chain);
+        while (rest is not null && Split(rest) is var (before, last))
+        {
+            var text = last is JmesPathRawString ? (string?)last.Transform(JmesPathArgument.True).Token : null;
+            if (text is "*" or "//" or "%" && before is not null) return new Product(before, text, operand);
+            if (text != "-") return new Product(rest, "/", operand);
+            (rest, operand) = (before, new Product(new JmesPathLiteral(new JValue(-1)), "*", operand));
+        }
+
+        return operand;
     }
 
     protected override double Compute(double left, double right) => symbol switch
     {
+        "*" => left * right,
         _ when right == 0 => throw new TransformException("not-a-number, division by zero"),
         "/" => left / right,
         "//" => Math.Floor(left / right),
@@ -53,4 +61,7 @@ internal sealed class Division(JmesPathExpression dividend, string symbol, JmesP
     };
 
     protected override string Format() => $"{Left} {symbol} {Right}";
+
+    private static (JmesPathExpression? Before, JmesPathExpression Last) Split(JmesPathExpression node) =>
+        node is JmesPathDivisionExpression && ExpressionTree.ChildrenOf(node) is [var before, var last] ? (before, last) : (null, node);
 }

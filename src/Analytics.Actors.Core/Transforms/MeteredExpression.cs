@@ -46,7 +46,7 @@ internal sealed class MeteredExpression(JmesPathExpression inner, WorkBudget bud
         var corrected = node switch
         {
             JmesPathSliceProjection slice => new SliceExpression(slice),
-            JmesPathDivisionExpression division => Division.Of(division),
+            JmesPathDivisionExpression division => Product.Of(division),
             _ => node,
         };
         if (corrected is not SliceExpression) WrapChildren(corrected, scope, depth + 1);

@@ -31,10 +31,8 @@ internal sealed partial class Transform
         try
         {
             // The first parse reports syntax errors at their positions in the original text.
-            var prepared = ForLibrary(text);
-            library.Parse(prepared);
-            prepared = Token().Replace(prepared, token => token.Value is "//" or "%" ? Division.Spell(token.Value) : token.Value);
-            expression = MeteredExpression.Wrap(library.Parse(prepared), budget);
+            library.Parse(ForLibrary(text));
+            expression = MeteredExpression.Wrap(library.Parse(ForLibrary(text, spellsOperators: true)), budget);
         }
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
         {
@@ -81,23 +79,22 @@ internal sealed partial class Transform
     }
 
     // The library gives "*" the precedence of a wildcard even where it multiplies, so "a * value.b" would mean "(a * value).b". The multiplication
-    // sign has the right precedence. The library also converts a time in a JSON literal to another format.
-    private static string ForLibrary(string text)
+    // sign avoids that, and keeps all positions. The library also converts a time in a JSON literal to another format.
+    private static string ForLibrary(string text, bool spellsOperators = false)
     {
-        var characters = text.ToCharArray();
         var followsOperand = false;
-        foreach (Match match in Token().Matches(text))
+        return Token().Replace(text, match =>
         {
             var token = match.Value;
             if (token[0] == '`' && QuotedTime().IsMatch(token))
                 throw new TransformException($"error at position {match.Index + 1}: write a time in single quotes, such as '2025-11-04T00:00:00Z'");
-            var multiplies = token == "*" && followsOperand;
-            if (multiplies) characters[match.Index] = '\u00D7';
+            var multiplies = token is "*" or "\u00D7" && followsOperand;
+            var negates = token == "-" && !followsOperand && text.AsSpan(match.Index + 1) is not [>= '0' and <= '9', ..];
             var isKeyword = token == "in" && followsOperand;
             followsOperand = !multiplies && !isKeyword && (char.IsAsciiLetterOrDigit(token[0]) || "_`'\")]}@$*".Contains(token[0], StringComparison.Ordinal));
-        }
-
-        return new string(characters);
+            if (multiplies) return spellsOperators ? Product.Spell("*") : "\u00D7";
+            return spellsOperators && (negates || token is "//" or "%") ? Product.Spell(token) : token;
+        });
     }
 
     private static string DescribeSyntaxError(string text, string message)

@@ -35,13 +35,19 @@ public class TransformExpressionTests
     [InlineData("[split('a-b-c', '-', `1`), split('a-b-c', '-'), pad_left('7', n, '0'), pad_left('7', n)]", """[["a","b-c"],["a","b","c"],"07"," 7"]""")]
     [InlineData("[digits[1:3], digits[::-2], digits[-2:], digits[0:2147483647:2], digits[9:], at[:4], n[:1]]", """[[1,2],[4,2,0],[3,4],[0,2,4],[],"2025",null]""")]
     [InlineData("let $factor = n in digits[?@ > `2`].[@ * $factor, $.n]", "[[6,2],[8,2]]")]
+    [InlineData("[`7` * `3` // n, `7` * `3` % `4`, `20` / n // `3`, `20` // `3` * n, `20` % `7` // n, `1` + `7` // $.n, '//']", """[10,1,3,12,3,4,"//"]""")]
+    [InlineData("[`-2.5` // `1`, `-2.5` % n, `5` % `-3`, `-4` % n, pow(n, absent), absent % n]", "[-3,1.5,-1,0,null,null]")]
+    [InlineData("[map(&(@ % `2`), digits), max_by(list, &t % `2`).at, from_items([['a', n], ['a', whole]])]", """[[0,1,0,1,0],"a",{"a":4}]""")]
+    [InlineData("[-n // `3`, -n % `3`, `8` / -n * n, n - -n, - -n + n, -(n + n) * n, n * (`7` // n), digits[-1] * -$.n]", "[-1,1,-8,4,4,-8,6,-8]")]
     public void An_expression_has_the_result_that_the_specification_defines(string expression, string expected) =>
         Evaluate(expression, Document).ShouldBe(expected);
 
     [Theory]
     [InlineData("pow('2', n)", "function pow expects two numbers")]
     [InlineData("pow(`10`, `999`)", "not a finite number")]
-    [InlineData("n / `0`", "not-a-number")]
+    [InlineData("n / `0`", "division by zero")]
+    [InlineData("n % `0`", "division by zero")]
+    [InlineData("from_items(digits)", "function from_items expects")]
     [InlineData("sort(list)", "function sort expects")]
     [InlineData("sort_by(list, t)", "function sort_by expects")]
     [InlineData("merge(list)", "function merge expects")]
@@ -59,6 +65,12 @@ public class TransformExpressionTests
     [InlineData("value.a[0:5:0]", "position 13")]
     [InlineData("{a: $value.a}", "position 5")]
     [InlineData("value.a == `{`", "position 12")]
+    [InlineData("value.a // `2` % ..", "position 18")]
+    [InlineData("value.meter == \"meter\"", "position 16: .* single quotes")]
+    [InlineData("value.a == true", "position 12: .* backticks")]
+    [InlineData("{valu: valu.a}", "position 8")]
+    [InlineData("value.list[?site].{a: $.site}", "position 25")]
+    [InlineData("let $a = value in @ | length(site)", "position 30")]
     public void Config_check_names_the_position_of_an_error(string expression, string position)
     {
         var run = PipelineFiles.Check(PipelineFiles.WithTopic($"\"transform\": {JsonSerializer.Serialize(expression)}"));
@@ -66,6 +78,14 @@ public class TransformExpressionTests
         run.Error.ShouldContain("topics.T.transform");
         run.Error.ShouldMatch($@"{position}\b");
     }
+
+    [Theory]
+    [InlineData("value | {a: a, b: $.key, c: $.headers.c, t: $.timestamp}")]
+    [InlineData("value.list[?a == b].{c: c} | [0].c")]
+    [InlineData("[map(&a, value), sort_by(value, &a.b), value.*.a, value[].a, value[0].a, value[1:].a, *.a, {a: key}.a]")]
+    [InlineData("let $v = value in (value || $v).a // $v.b")]
+    public void Fields_below_the_root_are_accepted(string expression) =>
+        PipelineFiles.Check(PipelineFiles.WithTopic($"\"transform\": {JsonSerializer.Serialize(expression)}")).ExitCode.ShouldBe(0);
 
     // Allocated bytes stand in for time, which depends on the machine.
     [Theory]

@@ -23,6 +23,8 @@ public class WrongTelemetryPipelineTests
     [InlineData(""" "kind": "state", "in": "On" """, "in", "a list of the states")]
     [InlineData(""" "kind": "state", "in": [["On"]] """, "in[0]", "must be a string")]
     [InlineData(""" "kind": "state", "in": ["On"], "scale": 2 """, "scale", "does not apply")]
+    [InlineData(""" "kind": "counter", "scale": -1 """, "scale", "must be positive")]
+    [InlineData(""" "kind": "counter", "max": 0 """, "max", "must be positive")]
     public void A_wrong_series_is_rejected(string keys, string key, string rule) =>
         AssertRejected(StoredSampleWindow.PipelineOf($$"""{ "from": "v", {{keys}} }"""), $"topics.T.shape.series[0].{key}", rule);
 
@@ -59,6 +61,8 @@ public class WrongTelemetryPipelineTests
     [InlineData(""" "T": { "ocpp": "energy" } """, "T.ocpp", "\"power\"")]
     [InlineData(""" "T": { "ocpp": "status", "station": "site" } """, "T.station", "for an OCPP view")]
     [InlineData(""" "T": { "ocpp": "status", "station": { "lookup": "sites", "by": "id" } } """, "T.station.by", "must be \"charger\"")]
+    [InlineData(""" "T": { "triggers": "periods" } """, "T.triggers", "\"period\"")]
+    [InlineData(""" "T": { "station": { "lookup": "other", "by": "id" } } """, "T.station.lookup", "The lookups are \"sites\"")]
     public void A_wrong_declaration_is_rejected(string topics, string path, string rule) =>
         AssertRejected(PipelineOf(topics, """ "source": "info" """), $"topics.{path}", rule);
 

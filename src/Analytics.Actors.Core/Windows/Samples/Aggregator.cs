@@ -104,11 +104,12 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     }
 
     /// <summary>The value of a period in the module input, or NaN.</summary>
-    public double ValueOf(long period, in Periods periods) => Aggregate switch
+    /// <param name="lengthMs">The length of the period, or its elapsed time if it is still running.</param>
+    public double ValueOf(long period, double lengthMs) => Aggregate switch
     {
-        SeriesAggregate.Rate => cells[period] * HourMs / periods.LengthOf(period),
-        SeriesAggregate.Share => cells[period] / periods.LengthOf(period),
-        SeriesAggregate.Mean when layout.CountsGapsAsZero => cells[period] / periods.LengthOf(period),
+        SeriesAggregate.Rate => cells[period] * HourMs / lengthMs,
+        SeriesAggregate.Share => cells[period] / lengthMs,
+        SeriesAggregate.Mean when layout.CountsGapsAsZero => cells[period] / lengthMs,
         _ => cells[period],
     };
 

@@ -21,6 +21,8 @@ internal sealed class SampleChunks(SampleBuffers buffers)
 
     public int Count => chunks.Count;
 
+    public int SampleCount { get; private set; }
+
     /// <summary>A stored sample that the caller has marked. It becomes null when that sample is dropped, or when a sample up to it changes.</summary>
     public Sample? UnchangedThrough { get; set; }
 
@@ -116,12 +118,14 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         buffers.Encoded.AsSpan(0, length).CopyTo(chunk.Bytes.AsSpan(chunk.Length));
         chunk.Length += length;
         chunk.Count++;
+        SampleCount++;
     }
 
     private void Rewrite(int index, SampleList samples)
     {
         var isLast = index == chunks.Count - 1;
         var codec = isLast ? tail : buffers.Codec;
+        SampleCount -= chunks[index].Count;
         chunks.RemoveAt(index);
         var size = samples.Count > 2 * ChunkSamples ? ChunkSamples + 1 : samples.Count;
         for (var from = 0; from < samples.Count; from += size)
@@ -167,10 +171,10 @@ internal sealed class SampleBuffers
     public SampleList Decoded { get; }
     public byte[] Encoded { get; }
 
-    /// <summary>The latest time that a sample describes: its own time, or the end of its span.</summary>
+    /// <summary>The latest time that a sample describes: its own time, or the end of its span or of the span that it has replaced.</summary>
     public long ReachOf(in Sample sample, ReadOnlySpan<double> values)
     {
-        var reachMs = sample.TimeMs;
+        var reachMs = sample.TimeMs + sample.InheritedMs;
         foreach (var span in spans)
         {
             // An amount without a length belongs to the period that contains its time, even on a boundary.

@@ -17,11 +17,14 @@ internal sealed class SampleCodec(int width)
     private const int PhaseMask = 7, SameStep = 0, StepInSeconds = 8, StepInMs = 16, StepMask = 24, HasId = 32, HasAbsent = 64, HasFull = 128;
     private const int DecimalsMax = 9, RawDouble = 15;
 
+    // Takes the place of the phase if an inherited length follows the id. A sample with an id has no phase.
+    private const int Inherits = 7;
+
     private readonly ColumnState[] previous = new ColumnState[width];
     private long timeMs, stepMs;
 
     /// <summary>An upper bound for the encoded size of one sample.</summary>
-    public int BytesMax => 32 + 12 * width;
+    public int BytesMax => 42 + 12 * width;
 
     /// <summary>Starts a new sequence.</summary>
     public void Reset(long epochMs = 0)
@@ -33,7 +36,7 @@ internal sealed class SampleCodec(int width)
     /// <summary>Returns the number of bytes written.</summary>
     public int Write(in Sample sample, ReadOnlySpan<double> values, Span<byte> bytes)
     {
-        var (at, header, step) = (1, (int)sample.Phase, sample.TimeMs - timeMs);
+        var (at, header, step) = (1, sample.InheritedMs > 0 ? Inherits : (int)sample.Phase, sample.TimeMs - timeMs);
         if (step != stepMs)
         {
             var isSeconds = (step - stepMs) % 1000 == 0;
@@ -48,6 +51,7 @@ internal sealed class SampleCodec(int width)
             BinaryPrimitives.WriteInt64LittleEndian(bytes[at..], sample.Id);
             at += sizeof(long);
             WriteSigned(sample.VersionMs - timeMs, bytes, ref at);
+            if (sample.InheritedMs > 0) WriteSigned(sample.InheritedMs, bytes, ref at);
         }
 
         for (var column = 0; column < width; column++)
@@ -76,6 +80,7 @@ internal sealed class SampleCodec(int width)
             var id = BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
             at += sizeof(long);
             sample = sample with { Id = id, VersionMs = timeMs + ReadSigned(bytes, ref at) };
+            if ((header & PhaseMask) == Inherits) sample = sample with { Phase = SamplePhase.None, InheritedMs = ReadSigned(bytes, ref at) };
         }
 
         var absent = (header & HasAbsent) == 0 ? [] : bytes.Slice(at, (width + 7) / 8);

@@ -21,7 +21,11 @@ internal sealed record SampleColumn(string Signature, string Path, FieldSelectio
 /// <summary>One way of turning a column into a value per period.</summary>
 /// <param name="LengthColumn">The column with the span length of a delta, or -1.</param>
 /// <param name="RateMax">The highest plausible increase of a counter per hour.</param>
-internal sealed record Aggregation(string Signature, int Column, int LengthColumn, SeriesSampling Sampling, bool IsKeyed, double RateMax);
+internal sealed record Aggregation(string Signature, int Column, int LengthColumn, SeriesSampling Sampling, bool IsKeyed, double RateMax)
+{
+    /// <summary>True for a delta among the row series. Its amounts are stored with the key of their item, and summed over all keys.</summary>
+    public bool IsRowTotal => !IsKeyed && Sampling.Kind == SeriesKind.Delta;
+}
 
 /// <summary>A series of the module input. A period takes the value of the first aggregation that has one.</summary>
 internal sealed record SampledSeries(int[] Aggregations, bool IsKeyed);
@@ -43,6 +47,7 @@ internal sealed class SampleLayout
         (Columns, Aggregations) = ([.. columns], [.. aggregations]);
         HasCounter = columns.Exists(column => column.Kind == SeriesKind.Counter);
         HasState = columns.Exists(column => column.Kind == SeriesKind.State);
+        HasRowSeries = grid.RowSeries.Count > 0;
         TracksTransactions = topic.Ocpp == OcppView.Power;
         HoldMs = TracksTransactions ? 1 : aggregations.Max(aggregation => aggregation.Sampling switch
         {
@@ -68,6 +73,7 @@ internal sealed class SampleLayout
 
     public bool HasCounter { get; }
     public bool HasState { get; }
+    public bool HasRowSeries { get; }
 
     /// <summary>How far beyond its end a sample describes time. It is 0 for totals, whose sample on a boundary says nothing about the next period.</summary>
     public long HoldMs { get; }
@@ -89,6 +95,14 @@ internal sealed class SampleLayout
     public int[] ColumnSlots { get; }
 
     public static SampleLayout For(TopicConfiguration topic) => Known.GetValue(topic, static topic => new SampleLayout(topic));
+
+    /// <summary>True if all values that a sample has belong to deltas.</summary>
+    public bool HasOnlyAmounts(ReadOnlySpan<double> values)
+    {
+        for (var column = 0; column < values.Length; column++)
+            if (Columns[column].Kind != SeriesKind.Delta && !double.IsNaN(values[column])) return false;
+        return true;
+    }
 
     private SampledSeries Add(FieldSelection first, bool isKeyed)
     {

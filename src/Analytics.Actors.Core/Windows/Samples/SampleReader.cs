@@ -59,17 +59,29 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         var sample = new Sample(timeMs, PhaseOf(item));
         var keys = layout.KeySlots is [.., var keySlot] ? found[keySlot] : default;
         var keyCount = !keys.HasValue ? 0 : keys.Kind == JsonTokenType.StartArray ? JsonList.Count(keys.Of(item)) : 1;
+        var hasAnyValue = false;
         for (var index = -1; index < keyCount; index++)
         {
             var key = "";
             if (index >= 0 && ReadKey(item, index, keyCount, out key) is { } badKey) return badKey;
             var values = Samples.Add(WithId(sample, item, index, recordMs));
+            // A version without values is stored, because it cancels the other versions of its id.
+            var isVersion = Samples[Samples.Count - 1].Id != 0 && (index >= 0 || layout.HasRowSeries);
             if (ReadValues(item, values, timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
-            if (hasValue || sample.Phase == SamplePhase.End || (layout.TracksTransactions && index >= 0)) Keys.Add(key);
+            hasValue |= sample.Phase == SamplePhase.End || (layout.TracksTransactions && index >= 0);
+            hasAnyValue |= hasValue;
+            if (hasValue || isVersion) Keys.Add(key);
             else Samples.RemoveAt(Samples.Count - 1);
         }
 
-        return Keys.Count > 0 ? null : CheckHasFields(keyCount);
+        // A version without a key replaces the version of the first key.
+        if (keyCount == 0 && layout.KeySlots.Length > 0 && WithId(sample, item, 0, recordMs) is { Id: not 0 } keyless)
+        {
+            Samples.Add(keyless);
+            Keys.Add("");
+        }
+
+        return hasAnyValue ? null : CheckHasFields(keyCount);
     }
 
     private Rejection? CheckHasFields(int keyCount)
@@ -152,8 +164,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         for (var at = 0; at < values.Length; at++)
         {
             var column = layout.Columns[at];
+            var isOwn = column.IsKeyed ? index >= 0 : index == (column.Kind == SeriesKind.Delta && keyCount > 0 ? 0 : -1);
             // A handover repeats only the values that carry over in time. An amount would count twice.
-            if (column.IsKeyed != index >= 0 || (IsHandover && column.Kind is SeriesKind.Delta or SeriesKind.Value)) continue;
+            if (!isOwn || (IsHandover && column.Kind is SeriesKind.Delta or SeriesKind.Value)) continue;
             var slice = found[layout.ColumnSlots[at]];
             if (column.IsKeyed && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength)
                 return wrongLength;
@@ -189,7 +202,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         var (firstMs, secondMs) = until.IsUtc ? (until.Ms, until.Ms) : times.Clock.ToUtcCandidates(until.Ms);
         var untilMs = firstMs >= timeMs ? firstMs : secondMs;
         lengthMs = untilMs - timeMs;
-        var problem = untilMs < timeMs ? "before the time of the item" : times.IsAhead(untilMs) ? "too far in the future" : null;
+        var problem = untilMs < timeMs ? "before the time of the item"
+            : times.IsAhead(untilMs) ? "more than \"maxAhead\" in the future. Increase \"maxAhead\" to accept planned ends" : null;
         return problem is null ? null : new Rejection("bad-time", $"{column.Path} is {JsonText.Display(json)}, which is {problem}.");
     }
 

@@ -5,12 +5,23 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// <summary>The tracks of a sampled grid, with the index by which a new version of a sample replaces the previous one.</summary>
 internal sealed class SampleSet(SampleBuffers buffers)
 {
-    private Dictionary<long, (SampleTrack Track, Sample Sample)>? byId;
+    private Dictionary<long, (SampleTrack Track, Sample Sample, long ReachMs)>? byId;
 
     /// <summary>The tracks by key. Shorter keys come first, so that "2" precedes "10". The row series, if any, are first.</summary>
     public SortedList<string, SampleTrack> Tracks { get; } = new(KeyOrder.Instance);
 
-    public long SizeBytes => Tracks.Values.Sum(track => track.SizeBytes) + (byId?.Count ?? 0) * 64L;
+    public long SizeBytes => Tracks.Values.Sum(track => track.SizeBytes) + (byId?.Count ?? 0) * 80L;
+
+    /// <summary>The number of samples that are not settled.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>
+    /// Gives a sample the reach of the stored version of its id, if that is later. A version that shortens or cancels a span is then not late, and is
+    /// kept as long as a repeat of the replaced version can arrive.
+    /// </summary>
+    public Sample Inherit(in Sample sample, ReadOnlySpan<double> values) =>
+        sample.Id != 0 && byId is not null && byId.TryGetValue(sample.Id, out var known) && known.ReachMs > buffers.ReachOf(sample, values)
+            ? sample with { InheritedMs = known.ReachMs - sample.TimeMs } : sample;
 
     /// <summary>Returns false if the sample is a repeat that changes nothing, or an outdated version.</summary>
     public bool Add(string key, in Sample sample, ReadOnlySpan<double> values)
@@ -19,11 +30,15 @@ internal sealed class SampleSet(SampleBuffers buffers)
         {
             if (known.Sample.VersionMs > sample.VersionMs) return false;
             known.Track.Recent.Remove(known.Sample);
+            Count--;
         }
 
         var track = TrackOf(key);
-        if (sample.Id != 0) byId![sample.Id] = (track, sample);
-        return track.Recent.Add(sample, values);
+        if (sample.Id != 0) byId![sample.Id] = (track, sample, buffers.ReachOf(sample, values));
+        var before = track.Recent.SampleCount;
+        var isChanged = track.Recent.Add(sample, values);
+        Count += track.Recent.SampleCount - before;
+        return isChanged;
     }
 
     /// <summary>Settles old samples, and drops the keys that have no data in the periods. Returns true if a key was dropped.</summary>
@@ -37,6 +52,7 @@ internal sealed class SampleSet(SampleBuffers buffers)
             if (track.EndsBefore(Math.Min(horizonMs, periods.StartOf(periods.First - 1)))) Tracks.RemoveAt(index);
         }
 
+        Count = Tracks.Values.Sum(track => track.Recent.SampleCount);
         return Tracks.Count < count;
     }
 

@@ -18,6 +18,9 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// to its growth. The input holds closed periods only. A sample is journaled, so that a checkpoint does not rewrite the window.</remarks>
 internal sealed class SampleWindow : TopicWindow
 {
+    /// <summary>A window that keeps this many samples rejects further records.</summary>
+    public const int SamplesMax = 2_000_000;
+
     private const long Never = long.MinValue;
 
     private readonly SampleJournal journal = new();
@@ -68,9 +71,12 @@ internal sealed class SampleWindow : TopicWindow
         List<RejectedItem>? rejected = null;
         // All items of a record are judged by the watermark before it, so that a record can hold a long history in any order.
         var (horizonMs, isChanged) = (IsEmpty ? Never : newestMs - Topic.LatenessMs, false);
+        if (samples.Count >= SamplesMax) Settle();
+        var isFull = samples.Count >= SamplesMax;
         for (var index = 0; index < items.Length; index++)
         {
-            var reason = Context.Samples.Read(items[index].Span, recordTimeMs, isFirst: index == 0) ?? Add(Context.Samples, horizonMs, nowMs, ref isChanged);
+            var reason = Context.Samples.Read(items[index].Span, recordTimeMs, isFirst: index == 0) ?? Check(Context.Samples, horizonMs)
+                ?? (isFull && !Context.Samples.IsHandover ? Refuse(Context.Samples, nowMs, ref isChanged) : Add(Context.Samples, nowMs, ref isChanged));
             if (reason is { } why) (rejected ??= []).Add(new RejectedItem(index, why, items[index]));
         }
 
@@ -144,13 +150,26 @@ internal sealed class SampleWindow : TopicWindow
     // Only the first reading after the end of a period completes a counter's growth, so the timer waits until that reading is overdue.
     private long IdleWaitMs => NextEndMs > newestMs ? Math.Max(NextEndMs - newestMs, intervalSeconds * 1_100L) : NextEndMs - newestMs;
 
-    private Rejection? Add(SampleReader read, long horizonMs, long nowMs, ref bool isChanged)
+    // A refused sample still advances the watermark. Otherwise no sample would ever leave a full window.
+    private Rejection? Refuse(SampleReader read, long nowMs, ref bool isChanged)
     {
-        if (Check(read, horizonMs) is { } reason) return reason;
+        for (var index = 0; index < read.Keys.Count; index++)
+        {
+            var reachMs = read.Buffers.ReachOf(read.Samples[index], read.Samples.ValuesOf(index));
+            if (reachMs > newestMs) (newestMs, arrivedMs, isChanged) = (reachMs, nowMs, true);
+        }
+
+        return read.Keys.Count == 0 ? null : new Rejection("too-many-samples", FormattableString.Invariant(
+            $"The station has reached the limit of {SamplesMax:N0} samples within \"lateness\". Reduce \"lateness\", or send fewer samples."));
+    }
+
+    private Rejection? Add(SampleReader read, long nowMs, ref bool isChanged)
+    {
         for (var index = 0; index < read.Keys.Count; index++)
         {
             var (key, sample) = (read.Keys[index], read.Samples[index]);
             var values = read.Samples.ValuesOf(index);
+            sample = samples.Inherit(sample, values);
             // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples.
             if (read.IsHandover) sample = sample with { TimeMs = Math.Max(sample.TimeMs, samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never) };
             var reachMs = read.Buffers.ReachOf(sample, values);
@@ -180,8 +199,10 @@ internal sealed class SampleWindow : TopicWindow
         {
             if (keyCount + read.Keys.Count > Plan.KeysMax && !samples.Tracks.ContainsKey(read.Keys[index]) && ++keyCount > Plan.KeysMax)
                 return new Rejection("too-many-keys", $"The grid would have more than {Plan.KeysMax} keys.");
-            var reachMs = read.Buffers.ReachOf(read.Samples[index], read.Samples.ValuesOf(index));
             if (read.IsHandover) continue;
+            var values = read.Samples.ValuesOf(index);
+            // Only amounts can be added to periods whose other samples are settled.
+            var reachMs = read.Buffers.ReachOf(Layout.HasOnlyAmounts(values) ? samples.Inherit(read.Samples[index], values) : read.Samples[index], values);
             if (reachMs < horizonMs)
             {
                 var excess = Topic.LatenessMs > 0 ? $"more than {DurationText.Of(Topic.LatenessMs)} " : "";

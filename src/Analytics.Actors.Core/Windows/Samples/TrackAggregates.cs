@@ -4,7 +4,7 @@ namespace Analytics.Actors.Core.Windows.Samples;
 internal sealed class TrackAggregates(Aggregator?[] all)
 {
     public TrackAggregates(SampleLayout layout, bool isKeyed)
-        : this([.. layout.Aggregations.Select(definition => definition.IsKeyed == isKeyed ? new Aggregator(definition, layout) : null)]) { }
+        : this([.. layout.Aggregations.Select(each => each.IsKeyed == isKeyed || each.IsRowTotal ? new Aggregator(each, layout) : null)]) { }
 
     public Aggregator?[] All => all;
 
