@@ -64,7 +64,8 @@ public class SampleVersionTests
 
     [Fact]
     public void An_end_in_the_future_is_rejected_with_the_name_of_the_limit() =>
-        Rejections(new StoredSampleWindow(PipelineOf(Span)), At(0), Session("a", 0, 600, 1)).ShouldHaveSingleItem().ShouldContain("maxAhead");
+        Rejections(new StoredSampleWindow(PipelineOf(Span, """ "maxAhead": "1h" """)), At(0), Session("a", 0, 600, 1))
+            .ShouldHaveSingleItem().ShouldContain("maxAhead");
 
     [Theory]
     [InlineData(""" "kind": "counter", "aggregate": "rate" """, 0, 40)]

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>The role of a sample in a charging transaction. Samples of the same time are ordered by it. The numbers are persisted.</summary>
@@ -17,8 +19,9 @@ internal enum SamplePhase : byte
 /// <summary>The identity of a sample within its key. Its values are stored separately, one per <see cref="SampleColumn"/>.</summary>
 /// <param name="Id">A hash of the item's <c>id</c> field, or 0 if it has none.</param>
 /// <param name="VersionMs">For a sample with an id, the timestamp of its record.</param>
-/// <param name="InheritedMs">If an earlier version described a later time than this version, how long after <paramref name="TimeMs"/> that was.</param>
-internal readonly record struct Sample(long TimeMs, SamplePhase Phase = SamplePhase.None, long Id = 0, long VersionMs = 0, long InheritedMs = 0)
+/// <param name="InheritedSeconds">If an earlier version described a later time than this version, how long after <paramref name="TimeMs"/> that was.</param>
+[StructLayout(LayoutKind.Auto)]
+internal readonly record struct Sample(long TimeMs, SamplePhase Phase = SamplePhase.None, long Id = 0, long VersionMs = 0, int InheritedSeconds = 0)
 {
     /// <summary>Orders samples by time. The result is 0 for a repeat.</summary>
     public int Compare(in Sample other) =>

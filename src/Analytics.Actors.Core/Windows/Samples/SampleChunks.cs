@@ -174,7 +174,7 @@ internal sealed class SampleBuffers
     /// <summary>The latest time that a sample describes: its own time, or the end of its span or of the span that it has replaced.</summary>
     public long ReachOf(in Sample sample, ReadOnlySpan<double> values)
     {
-        var reachMs = sample.TimeMs + sample.InheritedMs;
+        var reachMs = sample.TimeMs + sample.InheritedSeconds * 1_000L;
         foreach (var span in spans)
         {
             // An amount without a length belongs to the period that contains its time, even on a boundary.

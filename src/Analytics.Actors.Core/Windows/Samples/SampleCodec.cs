@@ -24,7 +24,7 @@ internal sealed class SampleCodec(int width)
     private long timeMs, stepMs;
 
     /// <summary>An upper bound for the encoded size of one sample.</summary>
-    public int BytesMax => 42 + 12 * width;
+    public int BytesMax => 37 + 12 * width;
 
     /// <summary>Starts a new sequence.</summary>
     public void Reset(long epochMs = 0)
@@ -36,7 +36,7 @@ internal sealed class SampleCodec(int width)
     /// <summary>Returns the number of bytes written.</summary>
     public int Write(in Sample sample, ReadOnlySpan<double> values, Span<byte> bytes)
     {
-        var (at, header, step) = (1, sample.InheritedMs > 0 ? Inherits : (int)sample.Phase, sample.TimeMs - timeMs);
+        var (at, header, step) = (1, sample.InheritedSeconds > 0 ? Inherits : (int)sample.Phase, sample.TimeMs - timeMs);
         if (step != stepMs)
         {
             var isSeconds = (step - stepMs) % 1000 == 0;
@@ -51,7 +51,7 @@ internal sealed class SampleCodec(int width)
             BinaryPrimitives.WriteInt64LittleEndian(bytes[at..], sample.Id);
             at += sizeof(long);
             WriteSigned(sample.VersionMs - timeMs, bytes, ref at);
-            if (sample.InheritedMs > 0) WriteSigned(sample.InheritedMs, bytes, ref at);
+            if (sample.InheritedSeconds > 0) WriteSigned(sample.InheritedSeconds, bytes, ref at);
         }
 
         for (var column = 0; column < width; column++)
@@ -80,7 +80,7 @@ internal sealed class SampleCodec(int width)
             var id = BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
             at += sizeof(long);
             sample = sample with { Id = id, VersionMs = timeMs + ReadSigned(bytes, ref at) };
-            if ((header & PhaseMask) == Inherits) sample = sample with { Phase = SamplePhase.None, InheritedMs = ReadSigned(bytes, ref at) };
+            if ((header & PhaseMask) == Inherits) sample = sample with { Phase = SamplePhase.None, InheritedSeconds = (int)ReadSigned(bytes, ref at) };
         }
 
         var absent = (header & HasAbsent) == 0 ? [] : bytes.Slice(at, (width + 7) / 8);

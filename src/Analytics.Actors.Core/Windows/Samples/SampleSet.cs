@@ -21,7 +21,7 @@ internal sealed class SampleSet(SampleBuffers buffers)
     /// </summary>
     public Sample Inherit(in Sample sample, ReadOnlySpan<double> values) =>
         sample.Id != 0 && byId is not null && byId.TryGetValue(sample.Id, out var known) && known.ReachMs > buffers.ReachOf(sample, values)
-            ? sample with { InheritedMs = known.ReachMs - sample.TimeMs } : sample;
+            ? sample with { InheritedSeconds = int.CreateSaturating((known.ReachMs - sample.TimeMs) / 1_000) } : sample;
 
     /// <summary>Returns false if the sample is a repeat that changes nothing, or an outdated version.</summary>
     public bool Add(string key, in Sample sample, ReadOnlySpan<double> values)
