@@ -1,4 +1,3 @@
-using System.Reflection;
 using DevLab.JmesPath.Expressions;
 using Newtonsoft.Json.Linq;
 
@@ -28,14 +27,41 @@ internal sealed class SliceExpression(JmesPathSliceProjection slice) : JmesPathE
     }
 }
 
-/// <summary>The operator <c>//</c>. The library's operator rounds towards zero and limits the result to 32 bits.</summary>
-internal sealed class FloorDivision(JmesPathIntegerDivisionExpression division)
-    : JmesPathArithmeticExpression(OperandOf(division, nameof(Left)), OperandOf(division, nameof(Right)))
+/// <summary>The operators <c>*</c>, <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.</summary>
+/// <remarks>
+/// The library gives each of these operators its own precedence, and a minus sign a lower one. It therefore parses them as a chain of divisions with
+/// the operators as strings: <c>a * -b</c> becomes <c>a / '*' / '-' / b</c>. <see cref="Of"/> builds the intended tree from that chain.
+/// </remarks>
+internal sealed class Product(JmesPathExpression first, string symbol, JmesPathExpression second) : JmesPathArithmeticExpression(first, second)
 {
-    protected override double Compute(double left, double right) => Math.Floor(left / right);
+    /// <summary>Returns the text that the library parses in place of an operator or a minus sign.</summary>
+    public static string Spell(string symbol) => symbol == "-" ? " '-' / " : $" / '{symbol}' / ";
 
-    protected override string Format() => $"{Left} // {Right}";
+    public static JmesPathExpression Of(JmesPathDivisionExpression chain)
+    {
+        var (rest, operand) = Split(chain);
+        while (rest is not null && Split(rest) is var (before, last))
+        {
+            var text = last is JmesPathRawString ? (string?)last.Transform(JmesPathArgument.True).Token : null;
+            if (text is "*" or "//" or "%" && before is not null) return new Product(before, text, operand);
+            if (text != "-") return new Product(rest, "/", operand);
+            (rest, operand) = (before, new Product(new JmesPathLiteral(new JValue(-1)), "*", operand));
+        }
 
-    private static JmesPathExpression OperandOf(JmesPathCompoundExpression parent, string name) =>
-        (JmesPathExpression)typeof(JmesPathCompoundExpression).GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(parent)!;
+        return operand;
+    }
+
+    protected override double Compute(double left, double right) => symbol switch
+    {
+        "*" => left * right,
+        _ when right == 0 => throw new TransformException("not-a-number, division by zero"),
+        "/" => left / right,
+        "//" => Math.Floor(left / right),
+        _ => left % right is var rest && rest != 0 && rest < 0 != right < 0 ? rest + right : rest,
+    };
+
+    protected override string Format() => $"{Left} {symbol} {Right}";
+
+    private static (JmesPathExpression? Before, JmesPathExpression Last) Split(JmesPathExpression node) =>
+        node is JmesPathDivisionExpression && ExpressionTree.ChildrenOf(node) is [var before, var last] ? (before, last) : (null, node);
 }
