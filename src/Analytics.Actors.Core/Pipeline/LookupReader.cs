@@ -43,7 +43,7 @@ internal static class LookupReader
     public static TopicConfiguration SeparateDevices(TopicConfiguration topic, string by, ConfigurationValue station)
     {
         if (topic.Grid is not { } grid) return topic;
-        if (grid.RowSeries.Count > 0)
+        if (grid.RowSeries.Any(series => grid.Keys is null || series.Sampling?.Kind != SeriesKind.Delta))
         {
             station.Warn("the devices of a station overwrite each other in \"rowSeries\". If a station can have several devices, "
                 + (grid.Keys is null ? $"declare \"keys\": \"{by}\" and " : "") + "move these series to \"series\"");

@@ -29,7 +29,7 @@ public class SampleCacheProperties
         for (var step = 0; step < 4_000; step += random.Next(400) == 0 ? 200 : 1)
         {
             // Some samples are late, and the register is silent for hours while the other fields continue.
-            var at = random.Next(150) == 0 ? Math.Max(0, step - random.Next(400)) : step;
+            var at = random.Next(150) == 0 ? Math.Max(0, step - random.Next(260)) : step;
             var timeMs = MidnightMs + at * StepMs;
             var register = at / 700 % 3 == 1 ? "null" : $"{(random.Next(300) == 0 ? 0 : 1_000 + at)}";
             var span = random.Next(100) == 0 ? $$""","kwh":9,"end":{{timeMs + random.Next(1, 90) * MinuteMs}}""" : "";

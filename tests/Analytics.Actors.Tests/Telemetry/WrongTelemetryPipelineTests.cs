@@ -80,6 +80,19 @@ public class WrongTelemetryPipelineTests
     public void A_wrong_lookup_is_rejected(string keys, string path, string rule) =>
         AssertRejected(PipelineOf(""" "T": { "station": { "lookup": "sites", "by": "id" } } """, keys), $"lookups.sites.{path}", rule);
 
+    [Theory]
+    [InlineData("delta", false)]
+    [InlineData("counter", true)]
+    public void A_row_series_with_a_lookup_and_keys_raises_a_warning_unless_it_is_a_delta(string kind, bool warns)
+    {
+        var run = Pipeline.PipelineFiles.Check(PipelineOf($$"""
+            "T": { "station": { "lookup": "sites", "by": "id" }, "period": "1h", "shape": { "kind": "grid", "times": "t", "keys": "gun",
+              "series": [{ "from": "v", "kind": "gauge" }], "rowSeries": [{ "from": "d", "kind": "{{kind}}" }] } }
+            """, """ "source": "info" """));
+        run.ExitCode.ShouldBe(0, run.Error);
+        run.Error.Contains("overwrite each other", StringComparison.Ordinal).ShouldBe(warns, run.Error);
+    }
+
     private static string PipelineOf(string topics, string lookup) =>
         $$"""{ "lookups": { "sites": { {{lookup}} } }, "topics": { {{topics}} }, "modules": { "m": { "topics": ["T"] } } }""";
 
