@@ -172,7 +172,12 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
         if (Math.Abs(total - growth) > Tolerance) report(new Finding($"counter {key} of {owner} grew by {growth}, and its periods add up to {total}", owner));
         Compare(last, owner, key, "energy", startMs => ReferenceGrid.Energy(samples, startMs));
         Compare(last, owner, key, "cost", startMs => ReferenceGrid.Cost(samples, startMs));
-        Compare(last, owner, key, "busy", startMs => ReferenceGrid.Busy(samples, startMs));
+        // The last state of a device ends with its entry. Which entry that is depends on the order in which the two topics are read.
+        var mayEndMs = workload.LeavingDevices.Contains(owner) && samples.Count > 0 ? samples[^1].TimeMs : long.MaxValue;
+        var busy = last.SelectMany(call => call.Cells("busy")).Where(cell => cell.Key == key).ToLookup(cell => cell.StartMs, cell => cell.Value);
+        List<Measurement> ended = [.. samples.Select(sample => sample.TimeMs == mayEndMs ? sample with { IsCharging = false } : sample)];
+        Compare(last, owner, key, "busy", startMs =>
+            Math.Clamp(busy[startMs].Sum(), ReferenceGrid.Busy(ended, startMs), ReferenceGrid.Busy(samples, startMs)));
         return samples;
     }
 

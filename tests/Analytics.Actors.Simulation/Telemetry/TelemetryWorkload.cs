@@ -54,6 +54,9 @@ internal sealed class TelemetryWorkload(World world, SimulatedLog log, int parti
     /// <summary>Every entry that a lookup has ever had.</summary>
     public HashSet<(string Device, string Site)> Entries { get; } = [];
 
+    /// <summary>The devices that move or lose their entry.</summary>
+    public HashSet<string> LeavingDevices { get; } = [];
+
     public void Plan()
     {
         foreach (var station in Meters)
@@ -125,6 +128,7 @@ internal sealed class TelemetryWorkload(World world, SimulatedLog log, int parti
         {
             var site = world.Chance(0.25) ? null : Pick(Sites);
             if (site is not null) Entries.Add((device, site));
+            if (site is null || Entries.Count(entry => entry.Device == device) > 1) LeavingDevices.Add(device);
             At(offsetMs, ms => Append(Registry, key, site is null ? null : new { site, devices = new[] { device } }, ms));
         }
     }

@@ -51,6 +51,37 @@ public class SeriesHandoverTests
         rig.Hours("B", "D", "status").ShouldBe([0, 0, 1, 1, 0.5, 0]);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_state_of_a_silent_device_ends_with_its_entry(bool isDeleted)
+    {
+        rig.Status(0, "D", "Charging");
+        if (isDeleted) rig.Delete(90, "D");
+        else rig.Assign(90, "D", "B", "D");
+        rig.Hours("A", "D", "status").ShouldBe([1, 0.5, 0, 0, 0, 0]);
+    }
+
+    [Fact]
+    public void A_state_continues_if_a_deleted_entry_is_restored()
+    {
+        rig.Status(0, "D", "Charging");
+        rig.Delete(90, "D");
+        rig.Node.Restart();
+        rig.Assign(100, "D", "A", "D");
+        rig.Status(180, "D", "Available");
+        rig.Hours("A", "D", "status").ShouldBe([1, 1, 1, 0, 0, 0]);
+    }
+
+    [Fact]
+    public void An_entry_that_ends_long_after_the_samples_does_not_make_them_late()
+    {
+        rig.Delete(1_440, "D");
+        rig.Status(0, "D", "Charging");
+        rig.Status(120, "D", "Available");
+        rig.Hours("A", "D", "status").ShouldBe([1, 1, 0, 0, 0, 0]);
+    }
+
     [Fact]
     public void A_late_item_between_the_last_reading_and_the_last_status_counts_once()
     {

@@ -85,6 +85,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         else Assign(entry.Station, entry.Station.Length > 0 ? entry.Owner : "", StartOf(entry.Owner, origin, output.Device));
         StatusRoutes.Follow(state.Routes, StationAt(output.Device, long.MaxValue) ?? "", origin, output);
         Release(output);
+        SuspendLeft(origin, output);
         return true;
     }
 
@@ -173,6 +174,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         if (topic.Grid is { IsSampled: true })
         {
             new SeriesRoutes(state.Routes, topic, origin, output).Forward(station, topic.TimeZone ?? Context.Clock, item);
+            if (state.Assignments is [.., var last] && last.Station != station) SuspendLeft(origin, output);
             IsDirty = true;
         }
         else if (StatusRoutes.Handles(topic))
@@ -185,6 +187,18 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         else
         {
             output.Forward(station, topic, item, origin);
+        }
+    }
+
+    private void SuspendLeft(in ItemOrigin origin, IDeviceOutput output)
+    {
+        var present = StationAt(output.Device, long.MaxValue);
+        foreach (var route in state.Routes)
+        {
+            var station = route.Steps[^1].Station;
+            if (station == present || output.FindTopic(route.Topic) is not { Grid.IsSampled: true } topic) continue;
+            if (state.Assignments.Reverse().TakeWhile(known => known.Station != station).LastOrDefault() is { } next)
+                new SeriesRoutes(state.Routes, topic, origin, output).Suspend(route, next.FromMs);
         }
     }
 

@@ -43,6 +43,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
         var route = RouteOf(routes, topic.Name, KeyOf(item, found));
         if (route.Steps.Count == 0) route.Steps.Add(new RouteStepState { Station = station, UntilMs = timeMs });
         else if (timeMs > route.Steps[^1].UntilMs && route.Steps[^1].Station != station) Move(route, station);
+        for (var index = route.Suspended.Count - 1; index >= 0; index--)
+            if (timeMs >= route.Suspended[index].UntilMs) Resume(route, route.Suspended[index]);
         var sample = new CarriedItemState { Item = ByteString.CopyFrom(item), TimestampMs = origin.TimestampMs, TimeMs = timeMs };
         var isNewest = timeMs >= route.Steps[^1].UntilMs;
         if (isNewest) (route.NewestItem, route.NewestTimestampMs, route.Steps[^1].UntilMs) = (sample.Item, origin.TimestampMs, timeMs);
@@ -59,6 +61,30 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
             else if (definition.Kind == SeriesKind.State ? !value.IsEmpty && !JsonText.IsNull(value) : CarriedReadings.HasNumber(value, definition))
                 AddLevel(carried, column, sample);
         }
+    }
+
+    /// <summary>Stops the states of a key at its station from this time on, because the device may never send another sample.</summary>
+    public void Suspend(SeriesRouteState route, long timeMs)
+    {
+        var last = route.Steps[^1];
+        if (!layout.HasState || route.Suspended.Any(step => step.Station == last.Station)) return;
+        timeMs = Math.Max(timeMs, last.UntilMs + 1);
+        Append(route.Suspended, new RouteStepState { Station = last.Station, FromMs = long.MinValue, UntilMs = timeMs, TimestampMs = timeMs });
+        Send(last.Station, new Handover(HandoverKind.Suspend), At(new CarriedItemState { Item = route.NewestItem }, timeMs, [], timeMs));
+    }
+
+    // If the device is back at the station that it left, its states continue without a gap.
+    private void Resume(SeriesRouteState route, RouteStepState suspended)
+    {
+        for (var column = 0; column < layout.Columns.Length && suspended.Station == route.Steps[^1].Station; column++)
+        {
+            if (layout.Columns[column].Kind != SeriesKind.State) continue;
+            var (carried, step) = (CarriedOf(route, column)!, suspended.Clone());
+            Append(carried.Steps, step);
+            if (carried.Newest is { } level) BeginLevel(step, column, level);
+        }
+
+        route.Suspended.Remove(suspended);
     }
 
     // A late item can lie after the division of a counter and before the division of the other series.

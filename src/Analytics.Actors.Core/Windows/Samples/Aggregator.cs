@@ -104,6 +104,12 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
             return;
         }
 
+        if (sample.Phase == SamplePhase.Suspend)
+        {
+            if (Kind == SeriesKind.State) Interrupt(sample.TimeMs, periods);
+            return;
+        }
+
         // The next station judges a suspect reading, and has the levels of a period that begins with the departure.
         suspect = double.NaN;
         Interrupt(sample.TimeMs, periods);

@@ -22,13 +22,16 @@ internal enum HandoverKind
 
     /// <summary>All series of the key end at the old station.</summary>
     End,
+
+    /// <summary>The entry of the device has ended, and no later sample has arrived.</summary>
+    Suspend,
 }
 
 /// <summary>The content of the item field <see cref="SampleLayout.HandoverField"/>.</summary>
 /// <param name="Columns">A bit for each column that counts. Columns beyond the first 64 share the last bit.</param>
 internal readonly record struct Handover(HandoverKind Kind, ulong Columns = 0, double PeakRate = 0)
 {
-    private static readonly string[] Names = ["", "part", "begin", "hold", "rate", "end"];
+    private static readonly string[] Names = ["", "part", "begin", "hold", "rate", "end", "suspend"];
 
     public static ulong BitOf(int column) => 1UL << Math.Min(column, 63);
 

@@ -15,6 +15,9 @@ internal enum SamplePhase : byte
 
     /// <summary>The values are not readings, but the highest rates that the counters had at the previous station.</summary>
     PeakRate = 5,
+
+    /// <summary>The device has left the station, so its states do not hold. This phase precedes all others of the same time.</summary>
+    Suspend = 6,
 }
 
 /// <summary>The identity of a sample within its key. Its values are stored separately, one per <see cref="SampleColumn"/>.</summary>
@@ -24,7 +27,9 @@ internal readonly record struct Sample(long TimeMs, SamplePhase Phase = SamplePh
 {
     /// <summary>Orders samples by time. The result is 0 for a repeat.</summary>
     public int Compare(in Sample other) =>
-        TimeMs != other.TimeMs ? TimeMs.CompareTo(other.TimeMs) : Phase != other.Phase ? (int)Phase - (int)other.Phase : Id.CompareTo(other.Id);
+        TimeMs != other.TimeMs ? TimeMs.CompareTo(other.TimeMs) : Phase != other.Phase ? Rank - other.Rank : Id.CompareTo(other.Id);
+
+    private int Rank => Phase == SamplePhase.Suspend ? -1 : (int)Phase;
 }
 
 /// <summary>A reusable list of decoded samples with their values. An absent value is NaN.</summary>

@@ -69,7 +69,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             if (index >= 0 && ReadKey(item, index, keyCount, out key) is { } badKey) return badKey;
             var values = Samples.Add(WithId(sample, item, index, recordMs));
             if (ReadValues(item, values, timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
-            if (hasValue || sample.Phase == SamplePhase.End || (layout.TracksTransactions && index >= 0)) Keys.Add(key);
+            if (hasValue || sample.Phase is SamplePhase.End or SamplePhase.Suspend || (layout.TracksTransactions && index >= 0)) Keys.Add(key);
             else Samples.RemoveAt(Samples.Count - 1);
         }
 
@@ -116,6 +116,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     {
         if (handover.Kind == HandoverKind.End) return SamplePhase.End;
         if (handover.Kind == HandoverKind.Rate) return SamplePhase.PeakRate;
+        if (handover.Kind == HandoverKind.Suspend) return SamplePhase.Suspend;
         if (handover.Kind == HandoverKind.Hold) return SamplePhase.None;
         return layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [>= (byte)'1' and <= (byte)'3' and var digit]
             ? (SamplePhase)(digit - '0') : SamplePhase.None;

@@ -71,6 +71,7 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
             {
                 ref readonly var sample = ref samples[index];
                 if (through is { } done && sample.Compare(done) <= 0) continue;
+                if (sample.Phase == SamplePhase.Suspend && sample.TimeMs > untilMs) continue;
                 if (sample.TimeMs < untilMs - CacheDelayMs) through = sample;
                 else all ??= cached.CloneOnto(settled);
                 (all ?? cached).Add(sample, samples.ValuesOf(index), periods);

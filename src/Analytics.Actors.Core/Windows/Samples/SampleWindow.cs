@@ -154,6 +154,13 @@ internal sealed class SampleWindow : TopicWindow
             // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples.
             if (read.IsHandover) sample = sample with { TimeMs = Math.Max(sample.TimeMs, samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never) };
             var reachMs = read.Buffers.ReachOf(sample, values);
+            // The end of an entry can be far ahead of the samples, and must not make them late.
+            if (sample.Phase == SamplePhase.Suspend)
+            {
+                if (IsEmpty) continue;
+                reachMs = Math.Min(reachMs, newestMs);
+            }
+
             if (!read.IsHandover && Context.Times.IsTooOld(reachMs)) continue;
             if (reachMs > newestMs && Layout.HasCounter) intervalSeconds = SecondsSincePrevious(key, reachMs);
             if (samples.Add(key, sample, values)) journal.Add(key, sample, values, read.Buffers);

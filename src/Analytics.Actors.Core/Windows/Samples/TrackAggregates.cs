@@ -30,7 +30,7 @@ internal sealed class TrackAggregates(Aggregator?[] all)
     public void Add(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
     {
         var phase = sample.Phase;
-        if (phase is SamplePhase.PeakRate or SamplePhase.End)
+        if (phase is SamplePhase.PeakRate or SamplePhase.End or SamplePhase.Suspend)
         {
             foreach (var aggregator in all) aggregator?.HandOver(sample, values, periods);
             if (phase == SamplePhase.End) Activity = SamplePhase.None;
