@@ -30,12 +30,35 @@ internal sealed partial class Transform
         TransformFunctions.Register(library.FunctionRepository, budget);
         try
         {
-            expression = MeteredExpression.Wrap(library.Parse(ForLibrary(text)), budget);
+            // The first parse reports syntax errors at their positions in the original text.
+            library.Parse(ForLibrary(text));
+            expression = MeteredExpression.Wrap(library.Parse(ForLibrary(text, spellsOperators: true)), budget);
         }
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
         {
             throw new TransformException(DescribeSyntaxError(text, cause.Message), cause);
         }
+    }
+
+    /// <summary>Checks an expression that is evaluated on the document of a record.</summary>
+    /// <exception cref="TransformException">The expression is invalid, or reads a field that the document never has.</exception>
+    public static void Check(string text)
+    {
+        var transform = new Transform(text);
+        var library = new JmesPath();
+        TransformFunctions.Register(library.FunctionRepository, transform.budget);
+        var fields = ExpressionTree.FieldsOf(library.Parse(ForLibrary(text)));
+        var index = fields.FindIndex(field => field is { IsOfRoot: true, Name: not ("key" or "headers" or "timestamp" or "value") });
+        if (index < 0) return;
+
+        var name = fields[index].Name;
+        var place = Token().Matches(text)
+            .Where(token => token.Value.Trim('"') == name && text.AsSpan(token.Index + token.Length).TrimStart() is not [':' or '(', ..])
+            .ElementAtOrDefault(fields.Take(index).Count(field => field.Name == name));
+        var advice = name is "true" or "false" or "null" ? $"Write a literal in backticks, as `{name}`"
+            : $"Write a string in single quotes, as '{name}', and a field of the value as value.{place?.Value ?? name}";
+        throw new TransformException(
+            $"error at position {(place?.Index ?? 0) + 1}: a record has no field \"{name}\", only key, headers, timestamp and value. {advice}");
     }
 
     /// <param name="recordBytes">The size of the record, which determines the work limit.</param>
@@ -56,23 +79,22 @@ internal sealed partial class Transform
     }
 
     // The library gives "*" the precedence of a wildcard even where it multiplies, so "a * value.b" would mean "(a * value).b". The multiplication
-    // sign has the right precedence. The library also converts a time in a JSON literal to another format.
-    private static string ForLibrary(string text)
+    // sign avoids that, and keeps all positions. The library also converts a time in a JSON literal to another format.
+    private static string ForLibrary(string text, bool spellsOperators = false)
     {
-        var characters = text.ToCharArray();
         var followsOperand = false;
-        foreach (Match match in Token().Matches(text))
+        return Token().Replace(text, match =>
         {
             var token = match.Value;
             if (token[0] == '`' && QuotedTime().IsMatch(token))
                 throw new TransformException($"error at position {match.Index + 1}: write a time in single quotes, such as '2025-11-04T00:00:00Z'");
-            var multiplies = token == "*" && followsOperand;
-            if (multiplies) characters[match.Index] = '\u00D7';
+            var multiplies = token is "*" or "\u00D7" && followsOperand;
+            var negates = token == "-" && !followsOperand && text.AsSpan(match.Index + 1) is not [>= '0' and <= '9', ..];
             var isKeyword = token == "in" && followsOperand;
             followsOperand = !multiplies && !isKeyword && (char.IsAsciiLetterOrDigit(token[0]) || "_`'\")]}@$*".Contains(token[0], StringComparison.Ordinal));
-        }
-
-        return new string(characters);
+            if (multiplies) return spellsOperators ? Product.Spell("*") : "\u00D7";
+            return spellsOperators && (negates || token is "//" or "%") ? Product.Spell(token) : token;
+        });
     }
 
     private static string DescribeSyntaxError(string text, string message)
@@ -102,7 +124,7 @@ internal sealed partial class Transform
     [GeneratedRegex(@"(?:function named|the function) (\w+)")]
     private static partial Regex FunctionName();
 
-    [GeneratedRegex("""`(?:\\.|[^`\\])*`|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\$?\w+|\S""", RegexOptions.Singleline)]
+    [GeneratedRegex("""`(?:\\.|[^`\\])*`|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|\$?\w+|//|\S""", RegexOptions.Singleline)]
     private static partial Regex Token();
 
     [GeneratedRegex(@"""\d{4}-\d\d-\d\dT\d")]

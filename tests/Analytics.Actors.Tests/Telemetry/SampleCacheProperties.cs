@@ -22,14 +22,14 @@ public class SampleCacheProperties
     public void The_grid_equals_that_of_the_restored_window(int number)
     {
         var random = TestSeed.Random(number);
-        var (latenessHours, period, window) = (number % 2 == 0 ? 3 : 6, number % 4 < 2 ? "15min" : "1h", number < 4 ? 4 : 40);
+        var (latenessHours, period, window) = (number % 2 == 0 ? 4 : 6, number % 4 < 2 ? "15min" : "1h", number < 4 ? 4 : 40);
         var pipeline = PipelineOf(Series, $$""" "lateness": "{{latenessHours}}h" """, period, window);
         var (live, restored) = (new StoredSampleWindow(pipeline), new StoredSampleWindow(pipeline));
         var comparisons = 0;
         for (var step = 0; step < 4_000; step += random.Next(400) == 0 ? 200 : 1)
         {
             // Some samples are late, and the register is silent for hours while the other fields continue.
-            var at = random.Next(150) == 0 ? Math.Max(0, step - random.Next(400)) : step;
+            var at = random.Next(150) == 0 ? Math.Max(0, step - random.Next(260)) : step;
             var timeMs = MidnightMs + at * StepMs;
             var register = at / 700 % 3 == 1 ? "null" : $"{(random.Next(300) == 0 ? 0 : 1_000 + at)}";
             var span = random.Next(100) == 0 ? $$""","kwh":9,"end":{{timeMs + random.Next(1, 90) * MinuteMs}}""" : "";

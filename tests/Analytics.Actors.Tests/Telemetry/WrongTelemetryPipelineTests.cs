@@ -23,6 +23,8 @@ public class WrongTelemetryPipelineTests
     [InlineData(""" "kind": "state", "in": "On" """, "in", "a list of the states")]
     [InlineData(""" "kind": "state", "in": [["On"]] """, "in[0]", "must be a string")]
     [InlineData(""" "kind": "state", "in": ["On"], "scale": 2 """, "scale", "does not apply")]
+    [InlineData(""" "kind": "counter", "scale": -1 """, "scale", "must be positive")]
+    [InlineData(""" "kind": "counter", "max": 0 """, "max", "must be positive")]
     public void A_wrong_series_is_rejected(string keys, string key, string rule) =>
         AssertRejected(StoredSampleWindow.PipelineOf($$"""{ "from": "v", {{keys}} }"""), $"topics.T.shape.series[0].{key}", rule);
 
@@ -59,6 +61,8 @@ public class WrongTelemetryPipelineTests
     [InlineData(""" "T": { "ocpp": "energy" } """, "T.ocpp", "\"power\"")]
     [InlineData(""" "T": { "ocpp": "status", "station": "site" } """, "T.station", "for an OCPP view")]
     [InlineData(""" "T": { "ocpp": "status", "station": { "lookup": "sites", "by": "id" } } """, "T.station.by", "must be \"charger\"")]
+    [InlineData(""" "T": { "triggers": "periods" } """, "T.triggers", "\"period\"")]
+    [InlineData(""" "T": { "station": { "lookup": "other", "by": "id" } } """, "T.station.lookup", "The lookups are \"sites\"")]
     public void A_wrong_declaration_is_rejected(string topics, string path, string rule) =>
         AssertRejected(PipelineOf(topics, """ "source": "info" """), $"topics.{path}", rule);
 
@@ -75,6 +79,19 @@ public class WrongTelemetryPipelineTests
     [InlineData(""" "source": "info", "holds": "1h" """, "holds", "Did you mean \"hold\"?")]
     public void A_wrong_lookup_is_rejected(string keys, string path, string rule) =>
         AssertRejected(PipelineOf(""" "T": { "station": { "lookup": "sites", "by": "id" } } """, keys), $"lookups.sites.{path}", rule);
+
+    [Theory]
+    [InlineData("delta", false)]
+    [InlineData("counter", true)]
+    public void A_row_series_with_a_lookup_and_keys_raises_a_warning_unless_it_is_a_delta(string kind, bool warns)
+    {
+        var run = Pipeline.PipelineFiles.Check(PipelineOf($$"""
+            "T": { "station": { "lookup": "sites", "by": "id" }, "period": "1h", "shape": { "kind": "grid", "times": "t", "keys": "gun",
+              "series": [{ "from": "v", "kind": "gauge" }], "rowSeries": [{ "from": "d", "kind": "{{kind}}" }] } }
+            """, """ "source": "info" """));
+        run.ExitCode.ShouldBe(0, run.Error);
+        run.Error.Contains("overwrite each other", StringComparison.Ordinal).ShouldBe(warns, run.Error);
+    }
 
     private static string PipelineOf(string topics, string lookup) =>
         $$"""{ "lookups": { "sites": { {{lookup}} } }, "topics": { {{topics}} }, "modules": { "m": { "topics": ["T"] } } }""";
