@@ -25,6 +25,8 @@ internal static class OcppPayloads
         var seen = calls.Select(call => call.Value).ToHashSet(StringComparer.Ordinal);
         var named = sample.Fields.Find(field => field.IsScalar && calls.TrueForAll(call => field.TextAt(call.Key) == call.Value));
         var isText = payload.First.ValueKind == JsonValueKind.String;
+        var firstCall = Unquoted(payload.Values[calls[0].Key]);
+        var isSnakeCase = !Signatures.Any(signature => firstCall.TryGetProperty(signature.Field, out _));
         var messageId = FindMessageId(sample, actions);
         // A response that repeats the action of its call must not be read as a call.
         var hasResponses = actions.ContainsValue(Result) || (named is not null && named.Values.Any(
@@ -39,7 +41,11 @@ internal static class OcppPayloads
                 : "");
         return (new OcppMatch(Transform, evidence, named is null && seen.Count == 1 ? seen : null), seen);
 
-        string Has(string field) => isText ? $"contains({payload.Expression} || '', '\"{field}\"')" : $"{payload.Expression}.{field} != `null`";
+        string Has(string field)
+        {
+            if (isSnakeCase) field = SnakeCase(field);
+            return isText ? $"contains({payload.Expression} || '', '\"{field}\"')" : $"{payload.Expression}.{field} != `null`";
+        }
 
         string Transform(string charger)
         {
@@ -74,15 +80,20 @@ internal static class OcppPayloads
             // A record with both registers is a finished session.
             Start => hasGun && !Has("meterStop"),
             Stop => Has("transactionId"),
-            Meter => (hasGun || Has("transactionId")) && payload.GetProperty("meterValue").GetRawText().Contains("\"sampledValue\"", StringComparison.Ordinal),
+            Meter => (hasGun || Has("transactionId")) && Field("meterValue").GetRawText() is var values
+                && (values.Contains("\"sampledValue\"", StringComparison.Ordinal) || values.Contains("\"sampled_value\"", StringComparison.Ordinal)),
             Status => hasGun && (Has("status") || Has("connectorStatus")),
             Event => Has("generatedAt"),
             _ => false,
         };
         return isComplete ? action : Has("idTagInfo") && Has("transactionId") ? Result : null;
 
-        bool Has(string name) => payload.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null;
+        bool Has(string name) => Field(name).ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null);
+
+        JsonElement Field(string name) => payload.TryGetProperty(name, out var value) || payload.TryGetProperty(SnakeCase(name), out value) ? value : default;
     }
+
+    private static string SnakeCase(string name) => JsonNamingPolicy.SnakeCaseLower.ConvertName(name);
 
     // The message id is the field that the results share with the StartTransaction calls, and that has the most values.
     private static DocumentField? FindMessageId(Sample sample, Dictionary<int, string> actions)

@@ -34,6 +34,14 @@ public sealed class OcppEnergyTests
         ["connector 0 with the transaction id"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 0, 7, Wh(100_000 + wh))]),
         ["connector 0 beside the gun"] = V16(100_000, 110_000, (at, wh) => [Meter(at, 0, null, Wh(105_000 + 2 * wh)), Meter(at, 1, 7, Wh(100_000 + wh))]),
         ["reboot during the transaction"] = V16(100_000, 110_000, (at, wh) => [Call("BootNotification", ""), Meter(at, 1, 7, Wh(100_000 + wh))]),
+        ["OCPP 2 with registers only in MeterValues"] = (at, wh) =>
+        [
+            .. at == 30 ? (string[])[Event("Started", at, "t", 1)] : [],
+            Meter(at, 1, null, Wh(100_000 + wh)).Replace("connectorId", "evseId", StringComparison.Ordinal),
+            .. at == 80 ? (string[])[Event("Ended", at, "t", null)] : [],
+        ],
+        ["power without a measurand"] = V16(0, 0, (at, _) => [Meter(at, 1, 7, Wh(12, ",'unit':'kW'"))]),
+        ["OCPP 2 with the meter of the site"] = V2((_, wh) => [Wh(900_000 + 5 * wh, ",'location':'Upstream'"), Watts(12_000)]),
         ["OCPP 2"] = V2((_, wh) => [Wh(100_000 + wh)]),
         ["OCPP 2 with only power"] = V2((_, _) => [Watts(12_000)]),
         ["OCPP 2 with only intervals"] = V2((_, wh) => [IntervalWh(wh > 0 ? 2000 : 0)]),

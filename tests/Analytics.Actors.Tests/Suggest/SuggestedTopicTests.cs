@@ -62,6 +62,15 @@ public class SuggestedTopicTests
     }
 
     [Fact]
+    public void OCPP_payloads_in_snake_case_become_the_power_view()
+    {
+        var (text, topic, inputs) = Propose("backend", 60, (number, atMs) => $$"""
+            {"charge_point_id":"CP{{number % 5}}","connector_id":1,"meter_value":[{"timestamp":"{{Utc(atMs)}}","sampled_value":[{"value":"{{number}}"}]}]}
+            """);
+        (topic.Ocpp, inputs > 0).ShouldBe((OcppView.Power, true), text);
+    }
+
+    [Fact]
     public void What_stands_in_the_key_alone_is_said_to_be_not_sure()
     {
         var records = Records("MeterValues", 20, (number, atMs) => $$"""{"connectorId":1,"meterValue":[{"timestamp":"{{Utc(atMs)}}"}]}""");

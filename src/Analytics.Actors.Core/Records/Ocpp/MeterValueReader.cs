@@ -76,16 +76,16 @@ internal sealed class MeterValueReader
 
     private void ReadSampledValue(ref Utf8JsonReader reader, OcppMessage into)
     {
-        ReadOnlySpan<byte> value = default, unit = default, context = default;
-        var (first, phase, multiplier, isOutlet, isSigned) = (Energy, 0, 0, true, false);
+        ReadOnlySpan<byte> value = default, unit = default, context = default, location = default, measurand = default;
+        var (phase, multiplier, isSigned) = (0, 0, false);
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("value"u8)) value = reader.Scalar();
-            else if (name.SequenceEqual("measurand"u8)) first = SlotOf(reader.Scalar());
+            else if (name.SequenceEqual("measurand"u8)) measurand = reader.Scalar();
             else if (name.SequenceEqual("unit"u8)) unit = reader.Scalar();
             else if (name.SequenceEqual("context"u8)) context = reader.Scalar();
             else if (name.SequenceEqual("phase"u8)) phase = PhaseOf(reader.Scalar());
-            else if (name.SequenceEqual("location"u8)) isOutlet = reader.Scalar() is var location && (location.IsEmpty || location.SequenceEqual("Outlet"u8));
+            else if (name.SequenceEqual("location"u8)) location = reader.Scalar();
             else if (name.SequenceEqual("format"u8)) isSigned = reader.Scalar().SequenceEqual("SignedData"u8);
             else if (name.SequenceEqual("unitOfMeasure"u8) && reader.TokenType == JsonTokenType.StartObject) unit = ReadUnit(ref reader, out multiplier);
             else reader.Skip();
@@ -93,7 +93,10 @@ internal sealed class MeterValueReader
 
         var isBegin = context.SequenceEqual("Transaction.Begin"u8);
         hasCurrentValue |= !isBegin;
-        if (first < 0 || phase < 0 || isSigned || value.IsEmpty) return;
+        var first = SlotOf(measurand, unit);
+        // The location Upstream of OCPP 2.1 is the grid connection of the site.
+        if (first < 0 || phase < 0 || isSigned || value.IsEmpty || location.SequenceEqual("Upstream"u8)) return;
+        var isOutlet = location.IsEmpty || location.SequenceEqual("Outlet"u8);
         var (number, exponent) = (OcppValues.Number(value), ExponentOf(unit));
         if (double.IsNaN(number) || exponent is null)
         {
@@ -128,9 +131,10 @@ internal sealed class MeterValueReader
         return unit;
     }
 
-    // The default measurand is the import register. Export registers and all other measurands are not used.
-    private static int SlotOf(ReadOnlySpan<byte> measurand) =>
-        measurand.IsEmpty || measurand.SequenceEqual("Energy.Active.Import.Register"u8) ? Energy
+    // The default measurand is the import register, but a value in W cannot be one. Export registers and all other measurands are not used.
+    private static int SlotOf(ReadOnlySpan<byte> measurand, ReadOnlySpan<byte> unit) =>
+        measurand.IsEmpty ? (unit is [.., (byte)'W' or (byte)'w'] ? Power : Energy)
+        : measurand.SequenceEqual("Energy.Active.Import.Register"u8) ? Energy
         : measurand.SequenceEqual("Power.Active.Import"u8) ? Power
         : measurand.SequenceEqual("Energy.Active.Import.Interval"u8) ? Interval : -1;
 

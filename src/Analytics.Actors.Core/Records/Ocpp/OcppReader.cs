@@ -16,16 +16,23 @@ internal sealed class OcppReader
         [.. Enum.GetValues<OcppAction>().Where(action => action > OcppAction.Result).Select(action => (Encoding.UTF8.GetBytes(action.ToString()), action))];
 
     private readonly MeterValueReader meterValues = new();
+    private bool hasSnakeCase;
 
     public OcppMessage Message { get; } = new();
 
     /// <summary>Returns null if <see cref="Message"/> holds the frame, or else why the frame cannot be used.</summary>
     public Rejection? Read(ReadOnlySpan<byte> frame)
     {
-        Message.Clear();
         try
         {
             ReadFrame(frame);
+            // A field that a gateway has added beside the standard fields must not replace them.
+            if (hasSnakeCase && Message is { TransactionId.IsEmpty: true, Statuses: [], Events: [] }
+                && (Message.Gun is null || Message.Action == OcppAction.TransactionEvent))
+            {
+                ReadFrame(SnakeCase.ToCamelCase(frame));
+            }
+
             return FindMissingField() is { } field ? new Rejection(InvalidCode, $"The {Message.Action} message has no {field}.") : null;
         }
         catch (OcppFormatException invalid)
@@ -40,6 +47,8 @@ internal sealed class OcppReader
 
     private void ReadFrame(ReadOnlySpan<byte> frame)
     {
+        Message.Clear();
+        hasSnakeCase = false;
         var reader = new Utf8JsonReader(frame);
         var type = reader.Read() && reader.TokenType == JsonTokenType.StartArray && reader.Read() ? OcppValues.Number(reader.Scalar()) : 0;
         if (type is not (>= Call and <= Send) || !reader.Read() || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
@@ -74,7 +83,7 @@ internal sealed class OcppReader
             var isObject = reader.TokenType == JsonTokenType.StartObject;
             if (name.SequenceEqual("transactionId"u8)) message.SetTransactionId(KnownId(reader.ShortScalar()));
             else if (name.SequenceEqual("currentTime"u8)) message.CurrentTimeMs = reader.Time(json);
-            else if (message.Action == OcppAction.Result) reader.Skip();
+            else if (message.Action == OcppAction.Result) Skip(ref reader, name);
             else if (name.SequenceEqual("meterValue"u8) || name.SequenceEqual("transactionData"u8)) meterValues.Read(ref reader, json, message);
             else if (name.SequenceEqual("connectorId"u8)) connector = reader.GunNumber();
             else if (name.SequenceEqual("evseId"u8)) message.Gun = reader.GunNumber();
@@ -88,11 +97,17 @@ internal sealed class OcppReader
             else if (isObject && name.SequenceEqual("evse"u8)) (message.Gun, connector) = ReadEvse(ref reader);
             else if (isObject && (name.SequenceEqual("transactionInfo"u8) || name.SequenceEqual("idToken"u8))) ReadTransactionInfo(ref reader);
             else if (name.SequenceEqual("eventData"u8) && reader.TokenType == JsonTokenType.StartArray) ReadEvents(ref reader, json);
-            else reader.Skip();
+            else Skip(ref reader, name);
         }
 
         // In OCPP 2, the connectors of one EVSE exclude each other, so the EVSE is the gun.
         (message.Gun, message.Connector) = message.Gun is null ? (connector, null) : (message.Gun, connector);
+    }
+
+    private void Skip(ref Utf8JsonReader reader, scoped ReadOnlySpan<byte> name)
+    {
+        hasSnakeCase |= SnakeCase.IsKnownField(name);
+        reader.Skip();
     }
 
     private void ReadTransactionInfo(ref Utf8JsonReader reader)

@@ -46,8 +46,16 @@ internal sealed class Charger(WindowContext context)
     public OcppMessage Message => Items.Reader.Message;
     public ChargerTransactions Transactions => new(State);
 
-    /// <summary>The corrected time of the message, or else the timestamp of its record.</summary>
-    public long TimeMs => Message.TimeMs ?? Origin.TimestampMs;
+    /// <summary>The corrected time of the message, or else the charger's present.</summary>
+    public long TimeMs => Message.TimeMs ?? PresentMs;
+
+    /// <summary>The newest corrected time of a message. Only its hour is persisted.</summary>
+    public long NewestMs { get => Math.Max(field, State.NewestHourMs); set; }
+
+    /// <summary>The timestamp of the record, or the time of the newest message while old messages arrive.</summary>
+    public long PresentMs => ChargerClock.IsSendingBacklog(State, Origin.TimestampMs) ? NewestMs : Origin.TimestampMs;
+
+    public bool IsTimeUnknown => Message.CurrentTimeMs is null && ChargerClock.MayBeReplay(State, Origin.TimestampMs);
 
     public bool HasResults => State.CallsWithoutResult == ResultSeen;
 
@@ -80,6 +88,8 @@ internal sealed class Charger(WindowContext context)
     /// <summary>Reports that a gun without a transaction draws 0 kW.</summary>
     public void ReportIfIdle(string gun, long timeMs)
     {
+        // A sample with the record timestamp would make all of a replayed log late.
+        if (IsTimeUnknown) return;
         if (Transactions.LatestOn(gun, long.MaxValue) is not { HasStopMs: false }) Power(gun, new MeterReading(timeMs), SamplePhase.None);
     }
 

@@ -10,25 +10,43 @@ namespace Analytics.Actors.Core.Windows.Devices;
 internal static class ChargerClock
 {
     private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs, DayMs = 24 * HourMs;
-    private const long ToleranceMs = 5 * MinuteMs, QueueMaxMs = 30 * DayMs, ZoneStepMs = 15 * MinuteMs;
+    private const long ToleranceMs = 5 * MinuteMs, QueueMaxMs = 30 * DayMs, ZoneStepMs = 15 * MinuteMs, PauseMs = 2 * MinuteMs;
 
     // Chargers without a battery-backed clock start at a date such as 1970, 2000 or 2013.
     private static readonly long SetFromMs = new DateTimeOffset(2015, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     /// <summary>Returns what must be added to the times of a message.</summary>
     /// <param name="timeMs">The newest time in the message.</param>
+    /// <param name="presentMs">The charger's present, which is before the record timestamp while a log is replayed.</param>
     /// <param name="isChanged">Set if the state has changed, which happens rarely.</param>
-    public static long OffsetOf(ChargerState state, long timeMs, long recordMs, ref bool isChanged)
+    public static long OffsetOf(ChargerState state, long timeMs, long recordMs, long presentMs, ref bool isChanged)
     {
         var offsetMs = Math.Abs(recordMs - timeMs) <= ToleranceMs ? 0
-            : state.ClockOffsetMs != 0 && recordMs - (timeMs + state.ClockOffsetMs) is >= -ToleranceMs and <= QueueMaxMs ? state.ClockOffsetMs
-            : IsWrong(state, timeMs, recordMs) ? Rounded(recordMs - timeMs) : 0;
-        var hourMs = Math.Max(state.NewestHourMs, LocalClock.Floor(timeMs + offsetMs, HourMs));
-        var backlogMs = recordMs - (timeMs + offsetMs) > HourMs ? LocalClock.Floor(recordMs, MinuteMs) : state.BacklogMinuteMs;
-        isChanged |= (offsetMs, hourMs, backlogMs) != (state.ClockOffsetMs, state.NewestHourMs, state.BacklogMinuteMs);
-        (state.ClockOffsetMs, state.NewestHourMs, state.BacklogMinuteMs) = (offsetMs, hourMs, backlogMs);
+            : state.ClockOffsetMs != 0 && timeMs + state.ClockOffsetMs is var shiftedMs
+                && shiftedMs <= recordMs + ToleranceMs && shiftedMs >= presentMs - QueueMaxMs ? state.ClockOffsetMs
+            : IsWrong(state, timeMs, recordMs) ? Rounded((IsUnset(timeMs, recordMs) ? presentMs : recordMs) - timeMs) : 0;
+        isChanged |= Note(state, timeMs + offsetMs, recordMs) || offsetMs != state.ClockOffsetMs;
+        state.ClockOffsetMs = offsetMs;
         return offsetMs;
     }
+
+    /// <summary>Notes the correct time of a message. Returns true if the state has changed.</summary>
+    public static bool Note(ChargerState state, long timeMs, long recordMs)
+    {
+        var hourMs = Math.Max(state.NewestHourMs, LocalClock.Floor(timeMs, HourMs));
+        var backlogMs = IsOld(timeMs, recordMs) ? LocalClock.Floor(recordMs, MinuteMs) : state.BacklogMinuteMs;
+        if ((hourMs, backlogMs) == (state.NewestHourMs, state.BacklogMinuteMs)) return false;
+        (state.NewestHourMs, state.BacklogMinuteMs) = (hourMs, backlogMs);
+        return true;
+    }
+
+    public static bool IsOld(long timeMs, long recordMs) => recordMs - timeMs > HourMs;
+
+    public static bool IsUnset(long timeMs, long recordMs) => recordMs - timeMs > 365 * DayMs && timeMs < SetFromMs;
+
+    /// <summary>True while a charger has sent only messages without a time, in so short a span that they may be the start of a replayed log.</summary>
+    public static bool MayBeReplay(ChargerState state, long recordMs) =>
+        state.NewestHourMs == 0 && (state.FirstUntimedMs == 0 || recordMs - state.FirstUntimedMs < PauseMs);
 
     /// <summary>Forgets the offset of a clock that was never set, because a reboot restarts such a clock. Returns true if the state has changed.</summary>
     public static bool Reboot(ChargerState state)
@@ -40,10 +58,10 @@ internal static class ChargerClock
 
     /// <summary>True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.</summary>
     public static bool IsSendingBacklog(ChargerState state, long recordMs) =>
-        recordMs - state.BacklogMinuteMs < 2 * MinuteMs && recordMs - state.NewestHourMs > 2 * HourMs;
+        recordMs - state.NewestHourMs is > 2 * HourMs and var ageMs && recordMs - state.BacklogMinuteMs < (ageMs > DayMs ? HourMs : PauseMs);
 
     private static bool IsWrong(ChargerState state, long timeMs, long recordMs) =>
-        timeMs > recordMs || (recordMs - timeMs > 365 * DayMs && timeMs < SetFromMs)
+        timeMs > recordMs || IsUnset(timeMs, recordMs)
         // A clock that was right at the previous message cannot have a queue that is this old.
         || (state.NewestHourMs - timeMs > QueueMaxMs && recordMs - state.NewestHourMs < DayMs && recordMs - state.BacklogMinuteMs > DayMs);
 

@@ -24,7 +24,7 @@ internal readonly struct ChargerMetering(Charger charger)
         NoteStart(started, new MeterReading(charger.TimeMs, Message.MeterKwh));
         // A gateway may have merged the result into the call.
         var id = Message.TransactionId.IsEmpty ? Transactions.TakeEarlyResult(Message.MessageId) : Message.TransactionId.ToString();
-        if (id is not null) Transactions.Identify(started, id);
+        if (id is not null) Transactions.Identify(started, id, isEarly: Message.TransactionId.IsEmpty);
         Sessions.Update(started);
         if (started.Id.Length == 0) Sessions.Started(started);
     }
@@ -52,6 +52,7 @@ internal readonly struct ChargerMetering(Charger charger)
         }
 
         if (stopped is null) return false;
+        if (id.Length > 0 && id == stopped.FormerId && !stopped.IsReported) (stopped.Id, stopped.FormerId) = (id, stopped.Id);
         var last = new MeterReading(timeMs);
         foreach (var reading in Message.Readings)
         {
@@ -59,7 +60,9 @@ internal readonly struct ChargerMetering(Charger charger)
             else if (!(stopped.HasStartMs && reading.TimeMs <= stopped.StartMs)) Sample(stopped.Gun, stopped, reading, SamplePhase.Active);
         }
 
-        if (Message.MeterKwh > 0 || !last.HasRegister) last = last with { EnergyKwh = Message.MeterKwh };
+        // A stop that repeats the register of the start, although the register has grown, is no more a measurement than 0 is.
+        var meterKwh = Message.MeterKwh == stopped.StartKwh && stopped.LastKwh > stopped.StartKwh + 0.001 ? 0 : Message.MeterKwh;
+        if (meterKwh > 0 || !last.HasRegister) last = last with { EnergyKwh = meterKwh };
         NoteStop(stopped, last, last.EnergyKwh);
         return true;
     }
@@ -98,8 +101,9 @@ internal readonly struct ChargerMetering(Charger charger)
             // Clock-aligned readings name no transaction, and some chargers keep sending the id of a transaction that has stopped.
             var transaction = named ?? Transactions.LatestOn(gun, reading.TimeMs);
             if (transaction is { HasStopMs: true } && reading.TimeMs > transaction.StopMs) transaction = null;
-            // A power from the time of the start belongs to the transaction, also without its id.
-            var isActive = transaction is not null && (named is not null || (!reading.HasRegister && reading.TimeMs == transaction.StartMs));
+            // A reading from the time of the start belongs to the transaction, also without its id, unless the start has its own register.
+            var isActive = transaction is not null
+                && (named is not null || (!(reading.HasRegister && transaction.HasStartKwh) && reading.TimeMs == transaction.StartMs));
             Sample(gun, transaction, reading, isActive ? SamplePhase.Active : SamplePhase.None);
         }
     }
@@ -181,8 +185,9 @@ internal readonly struct ChargerMetering(Charger charger)
         charger.Power(gun, reading with { IntervalKwh = double.NaN }, phase);
         if (transaction is not { IsReported: false } || !charger.Items.HasSessions) return;
 
+        var mayStopWithoutRegister = Message.Action != OcppAction.MeterValues || transaction is { HasStartMs: true, HasStartKwh: false };
         var isDurable = charger.Has(ChargerTraits.StopsWithoutRegister) || transaction.HasStopMs
-            || (Message.Action != OcppAction.MeterValues && !charger.Has(ChargerTraits.StopsWithRegister));
+            || (mayStopWithoutRegister && !charger.Has(ChargerTraits.StopsWithRegister));
         if (reading.HasRegister && (phase != SamplePhase.Start || reading.EnergyKwh > 0))
             charger.IsChanged |= ChargerEnergy.NoteRegister(transaction, reading, isDurable);
         else

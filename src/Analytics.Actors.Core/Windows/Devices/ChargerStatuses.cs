@@ -13,7 +13,9 @@ internal readonly struct ChargerStatuses(Charger charger)
     public void StatusNotification()
     {
         var message = charger.Message;
-        if (SetStatus(message.Gun!.Value, message.Connector, message.Status, message.ErrorCode, charger.TimeMs)) ReportErrors();
+        // A restart rounds the charger's present down, but a status without a time follows all earlier statuses.
+        var timeMs = message.TimeMs ?? charger.State.Faults.Select(known => known.TimeMs).Append(charger.PresentMs).Max();
+        if (SetStatus(message.Gun!.Value, message.Connector, message.Status, message.ErrorCode, timeMs)) ReportErrors();
     }
 
     public void NotifyEvent()
@@ -26,6 +28,13 @@ internal readonly struct ChargerStatuses(Charger charger)
         if (isChanged) ReportErrors();
     }
 
+    /// <summary>Lets the statuses of a replayed log replace those that were given the record timestamp before the replay was recognized.</summary>
+    public void ForgetTimes()
+    {
+        foreach (var entry in charger.State.Faults.Concat(charger.State.Connectors))
+            (charger.State.StatusFloorMs, entry.TimeMs) = (Math.Max(charger.State.StatusFloorMs, entry.TimeMs), 0);
+    }
+
     private void ReportErrors() => charger.Items.Errors(charger.State.Faults, charger.Origin, charger.Output);
 
     // Returns true if the list of errors must be reported.
@@ -34,7 +43,10 @@ internal readonly struct ChargerStatuses(Charger charger)
         if (GunOf(number, status) is { } gun)
         {
             var (shown, shownMs) = connector > 0 ? StatusOfEvse(gun, Charger.NameOf(connector.Value), status, timeMs) : (status, timeMs);
-            charger.Items.Status(gun, shown, shownMs, charger.Origin, charger.Output);
+            // The view cannot order statuses that have the same time.
+            var floorMs = charger.State.StatusFloorMs;
+            if (shownMs >= floorMs || !charger.State.Faults.Any(known => known.Gun == gun && known.Component.Length == 0 && known.TimeMs > shownMs))
+                charger.Items.Status(gun, shown, Math.Max(shownMs, floorMs), charger.Origin, charger.Output);
             charger.ReportIfIdle(gun, timeMs);
         }
 

@@ -24,7 +24,7 @@ internal readonly struct ChargerTransactions(ChargerState state)
         for (var index = state.Transactions.Count - 1; index >= 0 && id.Length > 0; index--)
         {
             var candidate = state.Transactions[index];
-            if (!id.SequenceEqual(candidate.Id) || (gun is not null && gun != candidate.Gun)) continue;
+            if (!(id.SequenceEqual(candidate.Id) || id.SequenceEqual(candidate.FormerId)) || (gun is not null && gun != candidate.Gun)) continue;
             if (!(candidate.HasStartMs && timeMs < candidate.StartMs) && !(candidate.HasStopMs && timeMs > candidate.StopMs)) return candidate;
             found ??= candidate;
         }
@@ -88,8 +88,9 @@ internal readonly struct ChargerTransactions(ChargerState state)
     {
         // Chargers reuse message ids after a reboot.
         var calls = state.Transactions.Where(known => known.MessageIds.Contains(messageId)).ToList();
-        if (calls.Exists(call => call.Id == id) || state.EarlyResults.Any(early => early.Id == id && early.MessageIds[0] == messageId)) return null;
-        var started = calls.FindLast(call => call.Id.Length == 0) ?? calls.FindLast(call => call.MessageIds.Count > 1 && !call.HasStopMs);
+        if (calls.Exists(call => call.Id == id || call.FormerId == id)) return null;
+        if (state.EarlyResults.Any(early => early.Id == id && early.MessageIds[0] == messageId)) return null;
+        var started = calls.FindLast(call => call.Id.Length == 0) ?? calls.FindLast(call => (call.MessageIds.Count > 1 || call.HasEarlyId) && !call.HasStopMs);
         if (started is not null) return started;
         if (state.EarlyResults.Count == EarlyResultsMax) state.EarlyResults.RemoveAt(0);
         state.EarlyResults.Add(new TransactionState { Id = id, MessageIds = { messageId } });
@@ -97,8 +98,12 @@ internal readonly struct ChargerTransactions(ChargerState state)
     }
 
     /// <summary>Gives a start its id, and merges what other messages of that id have already contributed.</summary>
-    public void Identify(TransactionState started, string id)
+    /// <param name="isEarly">True if the id is from a result that arrived before its call.</param>
+    public void Identify(TransactionState started, string id, bool isEarly = false)
     {
+        // A charger that has repeated its start may use the id of either result.
+        if (started.Id != id && started.MessageIds.Count > 1) started.FormerId = started.Id;
+        started.HasEarlyId = isEarly;
         if (state.Transactions.LastOrDefault(known => known.Id == id && !known.HasStartMs && known.Gun == started.Gun) is { } partial)
         {
             state.Transactions.Remove(partial);

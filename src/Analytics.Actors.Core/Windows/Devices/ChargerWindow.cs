@@ -113,11 +113,26 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     // Returns the offset that was added.
     private long CorrectTimes()
     {
-        var (newestMs, isChanged) = (Message.NewestMs, Message.Action == OcppAction.BootNotification && ChargerClock.Reboot(State));
-        var offsetMs = newestMs == long.MinValue ? 0 : ChargerClock.OffsetOf(State, newestMs, charger.Origin.TimestampMs, ref isChanged);
+        var (recordMs, isChanged) = (charger.Origin.TimestampMs, Message.Action == OcppAction.BootNotification && ChargerClock.Reboot(State));
+        var (mayBeReplay, presentMs) = (ChargerClock.MayBeReplay(State, recordMs), charger.PresentMs);
+        // Chargers report their status before they have set their clock. That time must not make the record timestamp the charger's present.
+        var isUnset = mayBeReplay && Message is { Action: OcppAction.StatusNotification, TimeMs: { } ownMs } && ChargerClock.IsUnset(ownMs, recordMs);
+        if (isUnset) Message.TimeMs = null;
+        var newestMs = Message.NewestMs;
+        var offsetMs = newestMs == long.MinValue ? 0 : ChargerClock.OffsetOf(State, newestMs, recordMs, presentMs, ref isChanged);
+        // An old time of the central system shows that a log is replayed.
+        if (Message is { Action: OcppAction.Result, CurrentTimeMs: { } serverMs } && ChargerClock.IsOld(serverMs, recordMs)
+            && !ChargerClock.IsUnset(serverMs, recordMs))
+        {
+            isChanged |= ChargerClock.Note(State, newestMs = serverMs, recordMs);
+        }
+
+        if (newestMs > long.MinValue) charger.NewestMs = Math.Max(charger.NewestMs, newestMs + offsetMs);
+        else if (mayBeReplay && State.FirstUntimedMs == 0) (State.FirstUntimedMs, isChanged) = (recordMs, true);
+        if (mayBeReplay && newestMs > long.MinValue && ChargerClock.IsOld(newestMs + offsetMs, recordMs)) new ChargerStatuses(charger).ForgetTimes();
         charger.IsChanged |= isChanged;
-        if (offsetMs != 0) Context.Times.Warn().WrongClock++;
-        Message.ShiftTimes(offsetMs, charger.Origin.TimestampMs);
+        if (offsetMs != 0 || isUnset) Context.Times.Warn().WrongClock++;
+        Message.ShiftTimes(offsetMs, presentMs);
         if (Message.TimeMs < State.NewestHourMs && Message.Action == OcppAction.StartTransaction) charger.Learn(ChargerTraits.OutOfOrder);
         return offsetMs;
     }
@@ -160,8 +175,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         var recordMs = charger.Origin.TimestampMs;
         var hasOwnTime = Message.TimeMs is not null || Message.CurrentTimeMs is not null;
         var mayBeFromServer = charger.HasResults && Message.Action is OcppAction.Result or OcppAction.Error or OcppAction.Other;
-        if (!hasOwnTime && (mayBeFromServer || ChargerClock.IsSendingBacklog(State, recordMs))) return;
-        var timeMs = Math.Min(Message.TimeMs ?? Message.CurrentTimeMs ?? recordMs, recordMs);
+        if ((!hasOwnTime && mayBeFromServer) || charger.IsTimeUnknown) return;
+        var timeMs = Math.Min(Message.TimeMs ?? Math.Min(Message.CurrentTimeMs ?? recordMs, charger.PresentMs), recordMs);
         var slot = timeMs / Items.AliveIntervalMs;
         if (slot == State.AliveSlot || State.Guns.Count == 0 || State.NewestHourMs - timeMs > HoldMs) return;
         State.AliveSlot = slot;

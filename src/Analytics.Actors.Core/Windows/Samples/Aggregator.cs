@@ -18,6 +18,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     // How long the last reading of a silent counter is kept, so that the growth during an outage is not lost.
     private const long CounterSilenceMaxMs = 31 * 24 * 3_600_000L;
 
+    // OCPP 1.6 rounds meterStart and meterStop to whole Wh, while meter values may have decimals.
+    private const double RoundingKwh = 0.001_001;
+
     private PeriodCells cells = new(0, []);
     private long previousMs, suspectMs, coveredMs;
 
@@ -145,6 +148,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 
     private void AddReading(long timeMs, double reading, bool isStart, in Periods periods)
     {
+        if (layout.TracksTransactions && previous - reading is > 0 and < RoundingKwh) reading = previous;
         if (!double.IsNaN(suspect) && IsPlausible(previousMs, previous, timeMs, reading))
         {
             Count(CounterAnomaly.Glitch);
