@@ -34,7 +34,8 @@ internal static class LookupReader
         var path = by is null ? null : FieldReader.Path(by);
         if (isOcpp && path is not (null or OcppPresets.ChargerField)) by!.Reject($"must be \"{OcppPresets.ChargerField}\" for an OCPP view");
         if (named?.Text("the name of a lookup") is not { } name) return (null, path);
-        if (!lookups.TryGetValue(name, out var window)) named.Reject($"unknown lookup{NearestName.Suggest(name, lookups.Keys)}");
+        var known = lookups.Count == 0 ? "Declare it in \"lookups\"" : $"The lookups are \"{string.Join("\", \"", lookups.Keys)}\"";
+        if (!lookups.TryGetValue(name, out var window)) named.Reject($"unknown lookup. {known}{NearestName.Suggest(name, lookups.Keys)}");
         return (window?.Lookup, path);
     }
 
@@ -42,7 +43,7 @@ internal static class LookupReader
     public static TopicConfiguration SeparateDevices(TopicConfiguration topic, string by, ConfigurationValue station)
     {
         if (topic.Grid is not { } grid) return topic;
-        if (grid.RowSeries.Count > 0)
+        if (grid.RowSeries.Any(series => grid.Keys is null || series.Sampling?.Kind != SeriesKind.Delta))
         {
             station.Warn("the devices of a station overwrite each other in \"rowSeries\". If a station can have several devices, "
                 + (grid.Keys is null ? $"declare \"keys\": \"{by}\" and " : "") + "move these series to \"series\"");
