@@ -52,8 +52,10 @@ public class SampleFormatTests
     [Fact]
     public void Samples_of_the_same_time_are_ordered_by_phase()
     {
+        List<SamplePhase> order =
+            [SamplePhase.Suspend, SamplePhase.None, SamplePhase.Active, SamplePhase.Stop, SamplePhase.Start, SamplePhase.End, SamplePhase.PeakRate];
         foreach (var (one, other) in from one in Enum.GetValues<SamplePhase>() from other in Enum.GetValues<SamplePhase>() select (one, other))
-            Math.Sign(new Sample(0, one).Compare(new Sample(0, other))).ShouldBe(Math.Sign(one.CompareTo(other)));
+            Math.Sign(new Sample(0, one).Compare(new Sample(0, other))).ShouldBe(Math.Sign(order.IndexOf(one) - order.IndexOf(other)));
     }
 
     [Fact]

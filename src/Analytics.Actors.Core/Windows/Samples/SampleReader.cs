@@ -72,7 +72,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             // A version without values is stored, because it cancels the other versions of its id.
             var isVersion = Samples[Samples.Count - 1].Id != 0 && (index >= 0 || layout.HasRowSeries);
             if (ReadValues(item, values, timeMs, index, keyCount, out var hasValue) is { } badValue) return badValue;
-            hasValue |= sample.Phase == SamplePhase.End || (layout.TracksTransactions && index >= 0);
+            hasValue |= sample.Phase is SamplePhase.End or SamplePhase.Suspend || (layout.TracksTransactions && index >= 0);
             hasAnyValue |= hasValue;
             if (hasValue || isVersion) Keys.Add(key);
             else Samples.RemoveAt(Samples.Count - 1);
@@ -128,6 +128,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     {
         if (handover.Kind == HandoverKind.End) return SamplePhase.End;
         if (handover.Kind == HandoverKind.Rate) return SamplePhase.PeakRate;
+        if (handover.Kind == HandoverKind.Suspend) return SamplePhase.Suspend;
         if (handover.Kind == HandoverKind.Hold) return SamplePhase.None;
         return layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [>= (byte)'1' and <= (byte)'3' and var digit]
             ? (SamplePhase)(digit - '0') : SamplePhase.None;
