@@ -67,11 +67,21 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         ReadersWithItems = BitOf(index);
         RecordSplitter.SplitItem(topic, item, own);
         var isFrame = topic.Ocpp is not null && station.Length > 0 && ItemKind(item) == JsonTokenType.StartArray;
+        var reader = topic.Ocpp is { } view && !IsItemOf(view, item.Span) ? source.Readers[index] : topic;
         if (isFrame || (station.Length > 0 && own.Rejected is [{ Reason.Code: "no-id" }] && !topic.IsDeviceWindow))
-            Add(isFrame ? source.Readers[index] : topic, Encoding.UTF8.GetBytes(station), item);
+            Add(reader, Encoding.UTF8.GetBytes(station), item);
         else
-            AddAll(topic.Ocpp is not null && Wrapped.First(item.Span).IsPresent ? source.Readers[index] : topic, default);
+            AddAll(reader, default);
         result.Finish(null);
+    }
+
+    // The dead letters of an OCPP protocol name its first view. Their items can contain an idTag, and must never go to that view directly.
+    private static bool IsItemOf(OcppView view, ReadOnlySpan<byte> item)
+    {
+        Span<JsonSlice> found = stackalloc JsonSlice[3];
+        if (!Wrapped.TryLocate(item, found) || found[0].IsPresent || found[1].IsPresent) return false;
+        var name = view == OcppView.Sessions ? "\"transactionSerialNo\""u8 : view == OcppView.Errors ? "\"hostError\""u8 : "\"gunNo\""u8;
+        return ItemFields.Has(item, name);
     }
 
     private static ulong BitOf(int index) => 1UL << Math.Min(index, 63);

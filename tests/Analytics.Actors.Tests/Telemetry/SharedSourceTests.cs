@@ -135,6 +135,20 @@ public class SharedSourceTests
     }
 
     [Theory]
+    [InlineData("""{"charger":"CP1","action":"Authorize","idTag":"CARD"}""")]
+    [InlineData("""{"charger":"CP1","frame":{"idTag":"CARD"}}""")]
+    public void A_replayed_message_that_is_not_OCPP_does_not_become_an_item_of_a_view(string value)
+    {
+        var node = new CoreNode("""{ "topics": { "S": { "source": "raw", "ocpp": "sessions" } }, "modules": { "s": { "topics": ["S"] } } }""");
+        node.Produce("raw", value);
+        node.DeadLetterReasons.ShouldBe(["bad-ocpp"]);
+        ReplayAll(node);
+        node.Advance(60_000);
+        node.Calls.ShouldBeEmpty();
+        node.DeadLetterReasons.ShouldBe(["bad-ocpp", "bad-ocpp"]);
+    }
+
+    [Theory]
     [InlineData("S1", "7B2261223A317D")]
     [InlineData("S1", "00FF01")]
     [InlineData(null, "7B2261612D7265636F7264223A312C2261223A317D")]
