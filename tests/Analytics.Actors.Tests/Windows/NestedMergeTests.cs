@@ -36,6 +36,15 @@ public class NestedMergeTests
         }
     }
 
+    [Fact]
+    public void An_object_whose_field_names_keep_changing_stays_bounded()
+    {
+        var merged = Merge(Enumerable.Range(0, 60).Select(index => (JsonNode?)new JsonObject { [$"k{index}"] = new string('x', 1_000) }).Index());
+        merged.ShouldContain("k58:");
+        merged.ShouldContain("k59:");
+        merged.Length.ShouldBeLessThan(30_000);
+    }
+
     private static string Merge(IEnumerable<(int Index, JsonNode? Item)> updates)
     {
         var window = TopicWindows.Create(Topic, LocalClock.Utc);

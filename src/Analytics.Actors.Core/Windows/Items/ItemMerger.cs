@@ -6,10 +6,14 @@ namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>
 /// Merges partial updates field by field, at every level of nesting. The newest value that is not null takes precedence. An object is merged with the
-/// older objects of the same field, back to the newest value that is not an object. Lists are replaced whole. The instance is reused.
+/// older objects of the same field, back to the newest value that is not an object. Lists and large objects are replaced whole.
+/// The instance is reused.
 /// </summary>
 internal sealed class ItemMerger(WindowPlan plan)
 {
+    // Without a limit, an object whose field names keep changing would grow forever, and merging takes quadratic time.
+    private const int NestedBytesMax = 8 * 1024;
+
     // The objects of each open nesting level, oldest first, each with the index of its update.
     private readonly List<(ReadOnlyMemory<byte> Json, int Update)> stack = [];
 
@@ -24,7 +28,7 @@ internal sealed class ItemMerger(WindowPlan plan)
             if (!those.HasValue) continue;
             if (value.IsEmpty) return false;
             // An object does not cover a value of another type, because that value hides the objects before it, which may still arrive.
-            if (IsObject(value) && !(IsObject(those.Value) && Covers(value, those.Value))) return false;
+            if (IsMergeable(value) && !(IsMergeable(those.Value) && Covers(value, those.Value))) return false;
         }
 
         return true;
@@ -68,7 +72,7 @@ internal sealed class ItemMerger(WindowPlan plan)
         for (var fields = new ItemFields(older); fields.MoveNext();)
         {
             if (!fields.HasValue) continue;
-            var isCovered = PushObjects(fields.Name, from, end) || (IsObject(fields.Value) && stack.Count > end && IsCovered(fields.Value, end));
+            var isCovered = PushObjects(fields.Name, from, end) || (IsMergeable(fields.Value) && stack.Count > end && IsCovered(fields.Value, end));
             stack.RemoveRange(end, stack.Count - end);
             if (!isCovered) return false;
         }
@@ -87,7 +91,7 @@ internal sealed class ItemMerger(WindowPlan plan)
             {
                 if ((update < positionsFrom && TariffPositions.NumberOf(plan, fields.Name) > 0) || IsSuperseded(fields, i, from, end)) continue;
                 json.Name(fields.Name);
-                if (IsObject(fields.Value)) PushObjects(fields.Name, from, i);
+                if (IsMergeable(fields.Value)) PushObjects(fields.Name, from, i);
                 if (stack.Count == end)
                 {
                     json.Value(fields.Value);
@@ -119,7 +123,7 @@ internal sealed class ItemMerger(WindowPlan plan)
         {
             var (item, update) = stack[i];
             var value = Find(item.Span, name);
-            if (IsObject(value)) stack.Insert(start, (Slice(item, value), update));
+            if (IsMergeable(value)) stack.Insert(start, (Slice(item, value), update));
             else isReplaced = !value.IsEmpty;
         }
 
@@ -140,5 +144,5 @@ internal sealed class ItemMerger(WindowPlan plan)
         return item.Slice(start, value.Length);
     }
 
-    private static bool IsObject(ReadOnlySpan<byte> value) => value is [(byte)'{', ..];
+    private static bool IsMergeable(ReadOnlySpan<byte> value) => value is [(byte)'{', ..] && value.Length <= NestedBytesMax;
 }
