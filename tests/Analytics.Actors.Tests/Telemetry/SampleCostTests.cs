@@ -62,6 +62,19 @@ public class SampleCostTests(ITestOutputHelper output)
         year.Checkpointed.ShouldBeLessThanOrEqualTo(2 * week.Checkpointed);
     }
 
+    [Fact]
+    public void A_gap_of_years_between_samples_takes_no_memory()
+    {
+        const long EarlyMs = MidnightMs - 20 * 365 * 1440 * MinuteMs;
+        var stored = new StoredSampleWindow(StoredSampleWindow.PipelineOf("""{ "from": "kw", "kind": "gauge" }""", "\"lateness\": \"10min\"", "1min", 200));
+        var times = Enumerable.Range(0, 100).Select(minute => EarlyMs + minute * MinuteMs).Append(MidnightMs).Append(MidnightMs + 15 * MinuteMs);
+        foreach (var timeMs in times) stored.Apply(timeMs, $$"""{"gun":1,"t":{{timeMs}},"kw":7}""");
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var grid = stored.Grid;
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(5_000_000);
+        ((double)grid["kw"]![199]![0]!).ShouldBe(7);
+    }
+
     private (long Allocated, long Checkpointed) Measure(int window)
     {
         const int MeasuredMinutes = 2 * 1440;

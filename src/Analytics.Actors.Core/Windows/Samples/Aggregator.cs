@@ -58,10 +58,10 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     }
 
     /// <inheritdoc cref="TrackAggregates.CloneOnto"/>
-    public Aggregator CloneOnto(Aggregator original)
+    public Aggregator CloneOnto(Aggregator original, long keptFrom)
     {
         var copy = (Aggregator)MemberwiseClone();
-        copy.cells = PeriodCells.Join(original.cells, cellsFrom, cells);
+        copy.cells = PeriodCells.Join(original.cells, cellsFrom, cells, keptFrom);
         return copy;
     }
 

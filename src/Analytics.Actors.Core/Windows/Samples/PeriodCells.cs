@@ -37,11 +37,12 @@ internal struct PeriodCells(long first, double[] values)
     public readonly double this[long period] => period >= first && period - first < values.Length ? values[period - first] : double.NaN;
 
     /// <summary>Copies the cells before a period from one range, and the other cells from a second range.</summary>
-    public static PeriodCells Join(in PeriodCells earlier, long period, in PeriodCells later)
+    /// <param name="keptFrom">An earlier range that ends before this period is dropped, so that a long gap takes no memory.</param>
+    public static PeriodCells Join(in PeriodCells earlier, long period, in PeriodCells later, long keptFrom)
     {
         var head = earlier.Values[..(int)Math.Clamp(period - earlier.First, 0, earlier.Values.Length)];
         var tail = later.From(period);
-        if (head.IsEmpty) return tail;
+        if (head.IsEmpty || earlier.First + head.Length <= keptFrom) return tail;
         if (tail.Values.IsEmpty) return new PeriodCells(earlier.First, [.. head]);
         var joined = new double[tail.First + tail.Values.Length - earlier.First];
         Array.Fill(joined, double.NaN);

@@ -73,12 +73,12 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
                 if (through is { } done && sample.Compare(done) <= 0) continue;
                 if (sample.Phase == SamplePhase.Suspend && sample.TimeMs > untilMs) continue;
                 if (sample.TimeMs < untilMs - CacheDelayMs) through = sample;
-                else all ??= cached.CloneOnto(settled);
+                else all ??= cached.CloneOnto(settled, periods.First);
                 (all ?? cached).Add(sample, samples.ValuesOf(index), periods);
             }
         }
 
-        all ??= cached.CloneOnto(settled);
+        all ??= cached.CloneOnto(settled, periods.First);
         // A single chunk is aggregated quickly, so its cache would only take memory.
         (cached, Recent.UnchangedThrough) = (Recent.Count > 1 ? cached : null, through);
         foreach (var aggregator in all.All) aggregator?.HoldUntil(untilMs, periods);

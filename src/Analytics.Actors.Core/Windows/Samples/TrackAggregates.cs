@@ -18,8 +18,8 @@ internal sealed class TrackAggregates(Aggregator?[] all)
         new(Array.ConvertAll(all, aggregator => aggregator?.CloneFrom(timeMs, periods))) { Activity = Activity };
 
     /// <summary>Copies the aggregators, and takes the periods that <see cref="CloneFrom"/> has left out from the original.</summary>
-    public TrackAggregates CloneOnto(TrackAggregates original) =>
-        new([.. all.Select((aggregator, index) => aggregator?.CloneOnto(original.All[index]!))]) { Activity = Activity };
+    public TrackAggregates CloneOnto(TrackAggregates original, long keptFrom) =>
+        new([.. all.Select((aggregator, index) => aggregator?.CloneOnto(original.All[index]!, keptFrom))]) { Activity = Activity };
 
     /// <summary>Drops the periods whose values are final in the original, whose next sample is not before this time.</summary>
     public void TrimTo(TrackAggregates original, long timeMs, in Periods periods)
