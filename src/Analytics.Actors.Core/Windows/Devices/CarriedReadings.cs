@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Json;
@@ -61,14 +62,19 @@ internal static class CarriedReadings
         var item = sample.Item.Span;
         if (list.Of(item) is not [(byte)'[', ..] || knownList.Of(known.Item.Span) is not [(byte)'[', ..]) return sample;
         var (elements, previous) = (JsonList.Elements(list.Of(item)), JsonList.Elements(knownList.Of(known.Item.Span)));
-        for (var index = Math.Min(elements.Count, previous.Count) - 1; index >= 0; index--)
+        var filled = new ArrayBufferWriter<byte>(item.Length);
+        var copied = 0;
+        for (var index = 0; index < Math.Min(elements.Count, previous.Count); index++)
         {
             var element = elements[index].Shift(list.Start);
-            if (NumberOf(element.Of(item), layout.Columns[column]) is 0 or double.NaN)
-                item = DeviceWindow.WithValue(item, element, previous[index].Shift(knownList.Start).Of(known.Item.Span));
+            if (NumberOf(element.Of(item), layout.Columns[column]) is not (0 or double.NaN)) continue;
+            filled.Write(item[copied..element.Start]);
+            filled.Write(previous[index].Shift(knownList.Start).Of(known.Item.Span));
+            copied = element.Start + element.Length;
         }
 
-        return new CarriedItemState(sample) { Item = ByteString.CopyFrom(item) };
+        filled.Write(item[copied..]);
+        return new CarriedItemState(sample) { Item = ByteString.CopyFrom(filled.WrittenSpan) };
     }
 
     private static double NumberOf(ReadOnlySpan<byte> json, SampleColumn column)
