@@ -75,6 +75,16 @@ public class SampleCostTests(ITestOutputHelper output)
         ((double)grid["kw"]![199]![0]!).ShouldBe(7);
     }
 
+    [Fact]
+    public void A_short_window_limits_the_number_of_keys()
+    {
+        var stored = new StoredSampleWindow(StoredSampleWindow.PipelineOf("""{ "from": "kw", "kind": "gauge" }"""));
+        var numbers = string.Join(',', Enumerable.Range(1, 10_001));
+        var item = new ReadOnlyMemory<byte>(Encoding.UTF8.GetBytes($$"""{"gun":[{{numbers}}],"kw":[{{numbers}}],"t":{{MidnightMs}}}"""));
+        stored.Window.Apply([item], MidnightMs, MidnightMs).Rejected.ShouldHaveSingleItem().Reason.Code.ShouldBe("too-many-keys");
+        stored.Window.IsEmpty.ShouldBeTrue();
+    }
+
     private (long Allocated, long Checkpointed) Measure(int window)
     {
         const int MeasuredMinutes = 2 * 1440;

@@ -52,6 +52,9 @@ internal sealed class SampleWindow : TopicWindow
 
     private SampleLayout Layout => Context.Samples.Buffers.Layout;
 
+    // A key takes far more memory than its cells, and inserting it takes linear time, so a short window must not allow millions of keys.
+    private int KeysMax => Math.Min(Plan.KeysMax, 10_000);
+
     // An idle station closes only the periods that its samples describe, and one more to deliver a correction. A state holds without limit, but
     // fills the window only once.
     private long ClosableUntilMs => Math.Max(
@@ -204,8 +207,8 @@ internal sealed class SampleWindow : TopicWindow
         var keyCount = samples.Tracks.Count;
         for (var index = 0; index < read.Keys.Count; index++)
         {
-            if (keyCount + read.Keys.Count > Plan.KeysMax && !samples.Tracks.ContainsKey(read.Keys[index]) && ++keyCount > Plan.KeysMax)
-                return new Rejection("too-many-keys", $"The grid would have more than {Plan.KeysMax} keys.");
+            if (keyCount + read.Keys.Count > KeysMax && !samples.Tracks.ContainsKey(read.Keys[index]) && ++keyCount > KeysMax)
+                return new Rejection("too-many-keys", $"The grid would have more than {KeysMax} keys.");
             if (read.IsHandover) continue;
             var values = read.Samples.ValuesOf(index);
             // Only amounts can be added to periods whose other samples are settled.
