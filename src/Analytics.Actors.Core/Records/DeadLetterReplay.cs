@@ -26,7 +26,7 @@ internal static class DeadLetterReplay
                 + $"({letter.Source} offset {letter.Offset}).");
         if ((pipeline.FindWindow(letter.Source.Topic) ?? pipeline.FindKafkaTopic(letter.Source.Topic)) is not { } topic)
             return $"Topic {letter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
-        if (letter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid })
+        if (letter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, Ocpp: null })
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
                 + "Resend the record from the producer.";
         return null;

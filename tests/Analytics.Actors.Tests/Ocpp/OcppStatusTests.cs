@@ -1,4 +1,7 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Tests.Pipeline;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;
@@ -81,6 +84,39 @@ public sealed class OcppStatusTests
 
         charger.Node.Events.OfType<RecordFiltered>().Count().ShouldBe(5);
         charger.Node.Calls.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void An_event_with_a_time_in_the_future_does_not_hide_later_events()
+    {
+        var future = Notify(1, "Connector", "Problem", "true")
+            .Replace($"'timestamp':'{Time(1)}'", $"'timestamp':'{Time(500_000)}'", StringComparison.Ordinal);
+        var charger = new OcppNode().At(1, future);
+        charger.List("errors", "terminalError").ShouldBe(["Connector.Problem"]);
+        charger.At(2, Notify(2, "Connector", "Problem", "false")).List("errors", "terminalError").ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_session_that_was_evicted_by_newer_transactions_is_not_reported_again()
+    {
+        var charger = new OcppNode().At(1, Session(0));
+        charger.At(120, Enumerable.Range(1, 1_000).SelectMany(Session)).At(121, Session(0)).Finish();
+        charger.Sessions.Count.ShouldBe(1_001);
+
+        static string[] Session(int number) =>
+            [Event("Started", number / 10.0, $"t{number}", 1, Wh(number)), Event("Ended", number / 10.0 + 0.05, $"t{number}", null, Wh(number + 1))];
+    }
+
+    [Theory]
+    [InlineData("power")]
+    [InlineData("sessions")]
+    [InlineData("status")]
+    [InlineData("errors")]
+    public void The_dead_letter_of_a_frame_can_be_replayed_whichever_view_is_first(string view)
+    {
+        var pipeline = PipelineFiles.Valid($$"""{ "topics": { "V": { "source": "frames", "ocpp": "{{view}}" } }, "modules": {} }""");
+        var letter = DeadLetter.Of(new SourcePartition("V", 0, 0), 0, 0, "CP1", new Rejection("bad-ocpp", ""), "[2]"u8.ToArray(), OriginMs);
+        DeadLetterReplay.FindObstacle(letter with { Form = RejectedForm.Item }, pipeline).ShouldBeNull();
     }
 
     private static string Notify(int minute, string component, string variable, string value) => Call(

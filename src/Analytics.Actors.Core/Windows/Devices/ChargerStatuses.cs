@@ -22,10 +22,13 @@ internal readonly struct ChargerStatuses(Charger charger)
     {
         var (isChanged, offsetMs) = (false, charger.State.ClockOffsetMs);
         foreach (var status in charger.Message.Statuses)
-            isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", status.TimeMs + offsetMs ?? charger.TimeMs);
+            isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", TimeOf(status.TimeMs));
         foreach (var fault in charger.Message.Events)
-            isChanged |= SetFault(fault.Evse, fault.Component, fault.IsFault ? fault.Component : "", fault.TimeMs + offsetMs ?? charger.TimeMs);
+            isChanged |= SetFault(fault.Evse, fault.Component, fault.IsFault ? fault.Component : "", TimeOf(fault.TimeMs));
         if (isChanged) ReportErrors();
+
+        // An event cannot be newer than its message. A time in the future would hide all later events of the component.
+        long TimeOf(long? eventMs) => Math.Min(eventMs + offsetMs ?? charger.TimeMs, charger.TimeMs);
     }
 
     /// <summary>Lets the statuses of a replayed log replace those that were given the record timestamp before the replay was recognized.</summary>

@@ -61,7 +61,7 @@ internal readonly struct ChargerTransactions(ChargerState state)
     /// <summary>Adds a transaction that is known only by its id and gun so far.</summary>
     public TransactionState Add(string id, string gun, long timeMs)
     {
-        if (state.Transactions.Count == TransactionsMax) state.Transactions.RemoveAt(0);
+        if (state.Transactions.Count == TransactionsMax) Forget(0);
         state.Transactions.Add(new TransactionState { Id = id, Gun = gun, SeenMs = timeMs });
         return state.Transactions[^1];
     }
@@ -153,9 +153,15 @@ internal readonly struct ChargerTransactions(ChargerState state)
         {
             var known = state.Transactions[index];
             if (known.Pending is not null || state.NewestHourMs - (known.HasStopMs ? known.StopMs : known.SeenMs + OpenMaxMs) <= latenessMs) continue;
-            if (known.IsReported) state.ForgottenUntilMs = Math.Max(state.ForgottenUntilMs, known.StopMs);
-            state.Transactions.RemoveAt(index);
+            Forget(index);
         }
+    }
+
+    // A repeat of a forgotten transaction must not report its session again.
+    private void Forget(int index)
+    {
+        if (state.Transactions[index] is { IsReported: true } reported) state.ForgottenUntilMs = Math.Max(state.ForgottenUntilMs, reported.StopMs);
+        state.Transactions.RemoveAt(index);
     }
 
     private static long BeginOf(TransactionState known) => known.HasStartMs ? known.StartMs : known.SeenMs;
