@@ -20,7 +20,7 @@ internal readonly struct ChargerStatuses(Charger charger)
 
     public void NotifyEvent()
     {
-        var (isChanged, offsetMs) = (false, charger.State.ClockOffsetMs);
+        var (isChanged, offsetMs, messageMs) = (false, charger.State.ClockOffsetMs, charger.TimeMs);
         foreach (var status in charger.Message.Statuses)
             isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", TimeOf(status.TimeMs));
         foreach (var fault in charger.Message.Events)
@@ -28,7 +28,7 @@ internal readonly struct ChargerStatuses(Charger charger)
         if (isChanged) ReportErrors();
 
         // An event cannot be newer than its message. A time in the future would hide all later events of the component.
-        long TimeOf(long? eventMs) => Math.Min(eventMs + offsetMs ?? charger.TimeMs, charger.TimeMs);
+        long TimeOf(long? eventMs) => Math.Min(eventMs + offsetMs ?? messageMs, messageMs);
     }
 
     /// <summary>Lets the statuses of a replayed log replace those that were given the record timestamp before the replay was recognized.</summary>
