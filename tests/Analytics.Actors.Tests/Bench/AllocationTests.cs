@@ -52,7 +52,7 @@ public sealed class AllocationTests(ITestOutputHelper output)
     }
 }
 
-/// <summary>The collection of tests whose measurements other tests in the process would disturb. These tests run last, one at a time.</summary>
+/// <summary>The collection of tests that other tests in the process would disturb. These tests run last, one at a time.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class IsolatedTests
 {

@@ -4,6 +4,7 @@ using Analytics.Actors.Kafka.Embedded;
 
 namespace Analytics.Actors.Tests.Kafka;
 
+[Collection(Bench.IsolatedTests.Name)]
 public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

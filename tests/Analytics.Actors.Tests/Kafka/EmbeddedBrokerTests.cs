@@ -6,6 +6,7 @@ using Analytics.Actors.Kafka.Embedded;
 
 namespace Analytics.Actors.Tests.Kafka;
 
+[Collection(Bench.IsolatedTests.Name)]
 public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Theory]

@@ -6,6 +6,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Tests.Kafka;
 
+[Collection(Bench.IsolatedTests.Name)]
 public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

@@ -28,6 +28,13 @@ public partial class RepeatabilityTests
         .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File)).Contains("}.WithTestTimeouts()", StringComparison.Ordinal))
         .ShouldBeEmpty("call WithTestTimeouts on the NodeDependencies, or use LiveNode");
 
+    // librdkafka closes the broker's listener and binds the port again. A child process holds a copy of the listener between fork and exec. If another
+    // test starts a process at that moment, the bind fails and librdkafka aborts the test host.
+    [Fact]
+    public void Tests_that_take_a_broker_down_run_alone() => Find(UnitTests, TakesBrokerDown())
+        .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File)).Contains("IsolatedTests.Name)]", StringComparison.Ordinal))
+        .ShouldBeEmpty("add the class to the collection IsolatedTests");
+
     [Fact]
     public async Task An_await_does_not_start_a_thread()
     {
@@ -75,4 +82,7 @@ public partial class RepeatabilityTests
 
     [GeneratedRegex(@"\bnew NodeDependencies\b")]
     private static partial Regex CreatesDependencies();
+
+    [GeneratedRegex(@"\.Down\(\d")]
+    private static partial Regex TakesBrokerDown();
 }
