@@ -20,13 +20,13 @@ public class OcppDemoTests
         energy.GetProperty("largest_error_kwh").GetDouble().ShouldBeLessThanOrEqualTo(0.01);
     }
 
+    // Whether a dropped frame changes the energy depends on the time of day, so the ledger's own tests cover wrong energy.
     [Fact]
-    public async Task Frames_that_the_node_drops_are_reported_as_wrong_energy()
+    public async Task Frames_that_the_node_drops_fail_the_demo()
     {
         using var folder = new TestFolder();
         var report = await DemoReports.RunAsync(folder, 1, "--ocpp", "--stations", "1", "--duration", "1s", "--fault", "drop=100");
-        report.GetProperty("energy").GetProperty("largest_error_kwh").GetDouble().ShouldBeGreaterThan(0.01);
-        Failed(report).ShouldContain(check => check.StartsWith("the energy of every hour and gun", StringComparison.Ordinal));
+        report.GetProperty("verdict").GetString().ShouldBe("failed");
         Failed(report).ShouldContain("every frame was applied exactly once");
     }
 
