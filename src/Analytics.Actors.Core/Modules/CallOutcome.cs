@@ -26,6 +26,12 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary><see cref="DurationUs"/> in whole milliseconds.</summary>
     public long DurationMs { get => DurationUs / 1_000; init => DurationUs = value * 1_000; }
 
+    /// <summary>The module's new private state as a JSON object. Empty if the state is unchanged.</summary>
+    public ReadOnlyMemory<byte> State { get; init; }
+
+    /// <summary>The version of the code that produced the outcome, or null if it is unknown.</summary>
+    public string? Version { get; init; }
+
     /// <summary>The reason of an enabled module for which there is no code: neither a built-in one nor the user's.</summary>
     public const string NoCode = "no-code";
 
@@ -38,9 +44,9 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>What a module returned, or why that is no result.</summary>
     public static CallOutcome Of(ModuleResult result)
     {
-        if (result.IsNothing) return new CallOutcome(CallOutcomeKind.Nothing, default, result.Reason ?? "");
+        if (result.IsNothing) return new CallOutcome(CallOutcomeKind.Nothing, default, result.Reason ?? "") { State = result.State, Version = result.Version };
         return ModuleResult.Validate(result.Json.Span) is { } problem
             ? new CallOutcome(CallOutcomeKind.Error, default, problem)
-            : new CallOutcome(CallOutcomeKind.Result, result.Json, "");
+            : new CallOutcome(CallOutcomeKind.Result, result.Json, "") { State = result.State, Version = result.Version };
     }
 }

@@ -56,6 +56,19 @@ public readonly struct ModuleResult
     /// <summary>The reason that was passed to <see cref="NoResult"/>. Null if there is a result, or if the module gave no reason.</summary>
     public string? Reason { get; }
 
+    /// <summary>The state that was passed to <see cref="WithState"/>. Empty if the call leaves the state unchanged.</summary>
+    public ReadOnlyMemory<byte> State { get; private init; }
+
+    /// <summary>The version of the code that computed this result, or null if it is unknown.</summary>
+    internal string? Version { get; init; }
+
+    /// <summary>
+    /// Returns this result, or this absence of a result, with the module's new private state for the station. The node checkpoints the state together
+    /// with the outcome and passes it to the next call as <see cref="ModuleInput.State"/>. The state is never uploaded.
+    /// </summary>
+    /// <param name="json">One JSON object in UTF-8. <c>{}</c> deletes the state. The bytes are not copied, so do not change them afterwards.</param>
+    public ModuleResult WithState(ReadOnlyMemory<byte> json) => this with { State = json };
+
     /// <summary>The module has no result for this station in this call, and says why. This is not an error, so the call is not retried.</summary>
     /// <param name="reason">What is missing, for example <c>"the grid contains no power values"</c>. <c>analytics station ID why</c> shows the reason.
     /// It is reduced to one line of at most 300 characters.</param>

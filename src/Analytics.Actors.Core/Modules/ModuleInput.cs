@@ -37,6 +37,12 @@ public sealed record DataQuality
     /// </summary>
     public required IReadOnlyList<KeyValuePair<string, double>> AgeSeconds { get; init; }
 
+    /// <summary>
+    /// The number of periods without a measured value in each available grid. The key is the topic. The topic's <c>fill</c> defines the values that
+    /// the input has for these periods.
+    /// </summary>
+    public IReadOnlyList<KeyValuePair<string, int>> FilledPeriods { get; init; } = [];
+
     /// <summary>The names of the fields that a later topic overwrote with a different value when the fragments were merged.</summary>
     public required IReadOnlyList<string> Overwritten { get; init; }
 
@@ -92,6 +98,12 @@ public sealed class ModuleInput
     /// <c>_window</c>.
     /// </summary>
     public EventSpan? Span { get; init; }
+
+    /// <summary>
+    /// The module's private state for this station, as one UTF-8 JSON object. It is the state that the latest successful call set with
+    /// <see cref="ModuleResult.WithState"/>, or empty if no call has set one. The JSON form of the input does not contain it.
+    /// </summary>
+    public ReadOnlyMemory<byte> State { get; init; }
 
     /// <summary>The fragments in merge order. The creator of the input omits topics that contribute nothing.</summary>
     public IReadOnlyList<TopicFragment> Fragments => fragments;

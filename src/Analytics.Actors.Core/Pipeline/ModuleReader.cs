@@ -73,6 +73,8 @@ internal static class ModuleReader
             Code = ReadCode(section),
             Python = section.Find("python")?.Text("an interpreter or a virtual environment that the node allows"),
             Settings = ReadSettings(section),
+            Files = [.. section.Find("files")?.Texts("file").Select(file => file.Text) ?? []],
+            Forecast = ForecastReader.Read(section),
         };
         section.Forbid("coalesce", span is not null, "is not allowed with a \"window\" trigger, because each event-time window has its own call");
         section.Forbid("python", module.Code is not { Language: ModuleLanguage.Python }, "applies only to a module whose \"code\" is Python");

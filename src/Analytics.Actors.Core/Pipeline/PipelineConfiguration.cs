@@ -413,6 +413,12 @@ internal sealed record TopicConfiguration
     public long? TtlMs { get; init; }
     public bool Triggers { get; init; } = true;
     public StartPosition Start { get; init; } = new(StartKind.Latest);
+
+    /// <summary>How much history before <see cref="Start"/> fills the windows without calling modules. 0 means none.</summary>
+    public long WarmMs { get; init; }
+
+    /// <summary>True if <c>0</c> is a valid station id in this topic. Otherwise, it counts as a placeholder.</summary>
+    public bool AllowsZeroId { get; init; }
     public StartPosition OutOfRange { get; init; } = new(StartKind.Stop);
 
     /// <summary>
@@ -534,6 +540,12 @@ internal sealed record ModuleConfiguration
 
     /// <summary>The module's settings as a JSON object, or null if it has none.</summary>
     public string? Settings { get; init; }
+
+    /// <summary>The data files that the module's code reads, such as a trained model. They are part of the module's version.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
+    /// <summary>Set if the module's result is a forecast that can be labelled and scored.</summary>
+    public ForecastConfiguration? Forecast { get; init; }
 
     /// <summary>The topics whose entries are collected into the module's event-time windows. Empty if the module has no window trigger.</summary>
     public IReadOnlyList<string> SpanTopics => Span is null ? [] : TriggerTopics ?? Topics;

@@ -89,6 +89,7 @@ internal static class PipelineRules
             Topics = merged,
             DependsOn = dependencies,
             NotAwaited = takenAsIs,
+            Forecast = ForecastReader.Resolve(draft, merged, topics),
             RequiredTopics = draft.Requires is { } required ? [.. required.Select(topic => topic.Text)]
                 : [.. merged.Where(topic => topic != draft.Module.OutputTopic)],
         };

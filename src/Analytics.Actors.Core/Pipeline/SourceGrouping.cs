@@ -27,6 +27,7 @@ internal static class SourceGrouping
                 Name = group.Key,
                 Keyed = Shared("keyed", topic => topic.Keyed),
                 Start = Shared("start", topic => topic.Start),
+                WarmMs = Shared("warm", topic => topic.WarmMs),
                 OutOfRange = Shared("outOfRange", topic => topic.OutOfRange),
                 Registry = Shared("schemaRegistry", topic => topic.Registry),
             };

@@ -149,6 +149,8 @@ internal static class TopicReader
             Registry = section.Find("schemaRegistry")?.Choice(
                 ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None)) ?? defaults.Registry,
             Start = ReadStart(section, defaults.Start.Kind, timeZone),
+            WarmMs = section.Find("warm")?.Duration() ?? 0,
+            AllowsZeroId = section.Find("allowZeroId")?.Flag() ?? false,
             OutOfRange = ReadOutOfRange(section, timeZone),
         };
     }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
@@ -46,6 +47,9 @@ public abstract class InputFragment
         times = default;
         return false;
     }
+
+    /// <summary>Returns a grid series without the values that were filled in, or null if the fragment is not a grid with this series.</summary>
+    internal virtual MeasuredSeries? FindMeasured(string name) => null;
 }
 
 /// <summary>The numbers of one input field, as a matrix in row-major order. A flat list has one column.</summary>

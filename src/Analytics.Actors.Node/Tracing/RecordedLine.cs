@@ -1,6 +1,8 @@
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Node.Tracing;
 
@@ -56,4 +58,15 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     public JsonElement? Answer { get; init; }
 
     public bool IsRecord => AdvanceMs is null && PauseMs is null && Answer is null;
+
+    /// <summary>Applies this record or time step. A record must have its topic, partition, offset and timestamp.</summary>
+    public void ApplyTo(OfflineRunner runner)
+    {
+        if (!IsRecord) runner.Advance(AdvanceMs ?? PauseMs ?? 0);
+        else
+        {
+            runner.Record(new TopicPartition(Topic!, Partition!.Value), Offset!.Value, TimestampMs!.Value,
+                Value is null ? default(ReadOnlyMemory<byte>?) : Value, Origin, Key is null ? default(ReadOnlyMemory<byte>?) : Key, Headers);
+        }
+    }
 }

@@ -5,10 +5,11 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Node.Tracing;
 
-/// <summary>Feeds recorded records to a <see cref="TraceRunner"/> and writes the effects as JSON Lines.</summary>
+/// <summary>Feeds recorded records to an <see cref="OfflineRunner"/> and writes the effects as JSON Lines.</summary>
 internal static class TraceFile
 {
     /// <param name="file">The records' name, for messages.</param>
@@ -34,11 +35,13 @@ internal static class TraceFile
         var times = Times(lines);
         var startMs = times.FirstOrDefault(time => time != RecordTimestamp.None);
         var buffer = new ArrayBufferWriter<byte>(4096);
-        var runner = new TraceRunner(pipeline, modules, byHand, members => Write(buffer, output, members), startMs, shards);
+        var observer = new TraceObserver(pipeline, modules, byHand, members => Write(buffer, output, members));
+        var runner = new OfflineRunner(pipeline, observer, startMs, shards);
         for (var index = 0; index < lines.Count; index++)
         {
             runner.AdvanceTo(times[index]);
-            Feed(runner, lines[index], Where(lines[index]));
+            if (lines[index].Answer is { } answer) Answer(runner, observer, answer, Where(lines[index]));
+            else lines[index].ApplyTo(runner);
         }
 
         runner.Advance(settleMs);
@@ -84,19 +87,7 @@ internal static class TraceFile
         output.Write('\n');
     }
 
-    private static void Feed(TraceRunner runner, RecordedLine line, string where)
-    {
-        if (line.Answer is { } answer) Answer(runner, answer, where);
-        else if (!line.IsRecord) runner.Advance(line.AdvanceMs ?? line.PauseMs ?? 0);
-        else
-        {
-            runner.Record(new TopicPartition(line.Topic!, line.Partition!.Value), line.Offset!.Value, line.TimestampMs!.Value,
-                line.Value is null ? default(ReadOnlyMemory<byte>?) : line.Value, line.Origin, line.Key is null ? default(ReadOnlyMemory<byte>?) : line.Key,
-                line.Headers);
-        }
-    }
-
-    private static void Answer(TraceRunner runner, JsonElement answer, string where)
+    private static void Answer(OfflineRunner runner, TraceObserver observer, JsonElement answer, string where)
     {
         var module = Text(answer, "module", where);
         var station = Text(answer, "station", where);
@@ -108,7 +99,7 @@ internal static class TraceFile
             : new CallOutcome(CallOutcomeKind.Result, Encoding.UTF8.GetBytes(result.GetRawText()), "");
         if (outcome.Kind == CallOutcomeKind.Result && ModuleResult.Validate(outcome.Json.Span) is { } problem)
             throw new TraceInputException($"{where}: {problem}");
-        if (!runner.SupplyOutcome(module, station, outcome))
+        if (!observer.SupplyOutcome(runner, module, station, outcome))
             throw new TraceInputException($"{where}: module {module} has no pending call for station {station}");
     }
 

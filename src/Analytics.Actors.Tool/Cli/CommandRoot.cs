@@ -465,7 +465,7 @@ internal static class CommandRoot
     internal static Option<string[]> SetOption() =>
         new("--set") { Description = "Override one key of the node configuration. Can be repeated.", HelpName = "KEY=VALUE" };
 
-    private static TimeSpan Duration(ArgumentResult argument)
+    internal static TimeSpan Duration(ArgumentResult argument)
     {
         var text = argument.Tokens.Count > 0 ? argument.Tokens[0].Value : "";
         if (Core.Configuration.DurationText.TryParse(text, out var ms) && ms > 0) return TimeSpan.FromMilliseconds(ms);

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Pipeline;
 
@@ -72,8 +73,10 @@ public class OddInputTests
     public void A_trace_warns_about_ids_that_differ_in_letter_case()
     {
         List<object> reasons = [];
-        var trace = new TraceRunner(PipelineFiles.Valid(SmallPipelines.Build(""" "T": {} """, "")), new Dictionary<string, Core.Modules.IModule>(),
-            new HashSet<string>(), line => reasons.AddRange(line.Where(field => field.Name == "reason").Select(field => field.Value)), CoreNode.StartMs);
+        var pipeline = PipelineFiles.Valid(SmallPipelines.Build(""" "T": {} """, ""));
+        var observer = new TraceObserver(pipeline, new Dictionary<string, Core.Modules.IModule>(), new HashSet<string>(),
+            line => reasons.AddRange(line.Where(field => field.Name == "reason").Select(field => field.Value)));
+        var trace = new OfflineRunner(pipeline, observer, CoreNode.StartMs);
         trace.Record(new("T", 0), 0, CoreNode.StartMs, """{"stationId":"ab"}"""u8.ToArray());
         trace.Record(new("T", 0), 1, CoreNode.StartMs, """{"stationId":"AB"}"""u8.ToArray());
         reasons.ShouldBe(["id-case"]);

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Kafka.Schemas;
+using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Pipeline;
@@ -68,11 +69,12 @@ public class RecordFuzzTests
             """);
         var (calls, rejections, value) = (0, 0, Array.Empty<byte>());
         List<string> faults = [];
-        TraceRunner trace = null!;
+        var observer = new TraceObserver(pipeline, new Dictionary<string, IModule>(), new HashSet<string>(), Look);
+        OfflineRunner trace = null!;
         var count = Setting("ANALYTICS_FUZZ", 20_000);
         for (var offset = 0; offset < count && faults.Count < 8; offset++)
         {
-            if (offset % 1_000 == 0) trace = new TraceRunner(pipeline, new Dictionary<string, IModule>(), new HashSet<string>(), Look, CoreNode.StartMs, 2);
+            if (offset % 1_000 == 0) trace = new OfflineRunner(pipeline, observer, CoreNode.StartMs, 2);
             value = Next(random);
             trace.Record(new TopicPartition($"T{random.Next(Topics.Length)}", 0), offset, trace.NowMs, value);
             trace.Advance(random.Next(500));

@@ -82,6 +82,9 @@ internal sealed class GridFragment : InputFragment
         return true;
     }
 
+    internal override MeasuredSeries? FindMeasured(string name) =>
+        new(grid.Axis, grid.EndLocalMs, grid.Count, Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
+
     private DateTime LocalTimeOf(int row) =>
         DateTime.SpecifyKind(DateTime.UnixEpoch.AddMilliseconds(grid.Axis.LocalMs(grid.PeriodLocalMs(row))), DateTimeKind.Unspecified);
 

@@ -1,0 +1,55 @@
+using Analytics.Actors.Core.Configuration;
+
+namespace Analytics.Actors.Core.Pipeline;
+
+/// <summary>Declares that a module's result is a forecast of a grid series, so that the forecast can be labelled and scored.</summary>
+/// <param name="Values">The result field with one value per period, beginning after the input's newest period.</param>
+/// <param name="Of">The name of the forecast series in the module's input.</param>
+internal sealed record ForecastConfiguration(string Values, string Of)
+{
+    /// <summary>The grid topic that provides the series.</summary>
+    public string Topic { get; init; } = "";
+
+    /// <summary>The number of periods that are labelled and scored.</summary>
+    public int Horizon { get; init; }
+}
+
+/// <summary>Reads a module's <c>forecast</c> section, and finds the grid that it refers to.</summary>
+internal static class ForecastReader
+{
+    private const int HorizonMax = 1_000;
+
+    public static ForecastConfiguration? Read(ConfigurationObject module)
+    {
+        if (module.Find("forecast")?.Section() is not { } section) return null;
+        var values = section.Find("values")?.Text("the name of a result field");
+        var of = section.Find("of")?.Text("the name of a grid series");
+        var horizon = (int)(section.Find("horizon")?.Integer(1, HorizonMax) ?? 0);
+        if (!section.Has("values")) section.ReportMissing("values", "is required. Name the result field that lists the forecast values");
+        if (!section.Has("of")) section.ReportMissing("of", "is required. Name the grid series that the module forecasts");
+        section.Close();
+        return values is null || of is null ? null : new ForecastConfiguration(values, of) { Horizon = horizon };
+    }
+
+    /// <param name="merged">The module's topics in merge order. As in the input, the last topic with the series provides it.</param>
+    public static ForecastConfiguration? Resolve(ModuleDraft draft, IReadOnlyList<string> merged, IReadOnlyDictionary<string, TopicConfiguration> topics)
+    {
+        if (draft.Module.Forecast is not { } forecast) return null;
+        var grids = merged.Select(topics.GetValueOrDefault).OfType<TopicConfiguration>()
+            .Where(topic => topic is { Grid: not null, PeriodMs: not null, Scope: TopicScope.Station }).ToList();
+        if (grids.FindLast(topic => SeriesNames(topic).Contains(forecast.Of)) is { } grid)
+        {
+            var periodsPerDay = (int)Math.Clamp(TimeSpan.MillisecondsPerDay / grid.PeriodMs!.Value, 1, HorizonMax);
+            return forecast with { Topic = grid.Name, Horizon = forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay };
+        }
+
+        List<string> names = [.. grids.SelectMany(SeriesNames).Distinct()];
+        draft.Section.Find("forecast")!.Reject(names.Count == 0
+            ? "requires a topic with shape \"grid\" among the module's topics, because forecasts are compared with a grid's periods"
+            : $"\"of\" must name a series of one of the module's grids: {ConfigurationValue.Alternatives(names)}");
+        return null;
+    }
+
+    private static IEnumerable<string> SeriesNames(TopicConfiguration topic) =>
+        topic.Grid!.RowSeries.Concat(topic.Grid.KeyedSeries).Select(series => series.Name);
+}

@@ -1,0 +1,46 @@
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Windows.Grids;
+
+/// <summary>
+/// One series of a grid as it was measured, before missing values are filled in. A series with one value per key is summed over its keys. Periods
+/// are identified by their start on the grid's <see cref="PeriodAxis"/>, where consecutive periods are always <see cref="PeriodMs"/> apart.
+/// </summary>
+/// <param name="column">The values, or null if no row has the series.</param>
+internal sealed class MeasuredSeries(PeriodAxis axis, long newestMs, int count, GridColumn? column)
+{
+    public PeriodAxis Axis => axis;
+    public long PeriodMs => axis.PeriodMs;
+    public int Count => count;
+    public long NewestMs => newestMs;
+    public long OldestMs => newestMs - (count - 1) * PeriodMs;
+
+    /// <summary>Returns the measured value of a period. Returns NaN if the period has none or lies outside the window.</summary>
+    public double At(long periodMs)
+    {
+        if (column is null || periodMs < OldestMs || periodMs > newestMs) return double.NaN;
+        var first = (int)((periodMs - OldestMs) / PeriodMs) * column.Width;
+        var sum = double.NaN;
+        for (var index = first; index < first + column.Width; index++)
+            if (!column.IsMissing(index)) sum = double.IsNaN(sum) ? column[index] : sum + column[index];
+        return sum;
+    }
+
+    /// <summary>Returns the oldest period that has a measured value, or null if no period has one.</summary>
+    public long? FindOldestMeasured()
+    {
+        for (var periodMs = OldestMs; periodMs <= newestMs; periodMs += PeriodMs)
+            if (!double.IsNaN(At(periodMs))) return periodMs;
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the baseline forecast "same time yesterday" for a period after the newest one: the measured value a whole number of days earlier, on
+    /// the latest day that the window contains. Returns NaN if that period has no measured value.
+    /// </summary>
+    public double Yesterday(long periodMs)
+    {
+        var dayMs = Math.Max(1, TimeSpan.MillisecondsPerDay / PeriodMs) * PeriodMs;
+        return At(periodMs - (periodMs - newestMs + dayMs - 1) / dayMs * dayMs);
+    }
+}

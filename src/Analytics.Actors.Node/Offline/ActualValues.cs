@@ -1,0 +1,76 @@
+using Analytics.Actors.Core.Windows.Grids;
+
+namespace Analytics.Actors.Node.Offline;
+
+/// <summary>
+/// Holds forecasts until the values that they predict have been measured. A period's value is final once the station's grid has a newer period, or
+/// when the records end.
+/// </summary>
+/// <typeparam name="T">What the caller keeps per forecast.</typeparam>
+/// <param name="completed">Receives each forecast with one actual value per period, which is NaN if the period has no measured value. The forecasts
+/// of a station complete in the order in which they were added.</param>
+internal sealed class ActualValues<T>(int horizon, Action<string, T, double[]> completed)
+{
+    private readonly Dictionary<string, StationForecasts> stations = new(StringComparer.Ordinal);
+
+    /// <summary>Returns true if the station's measurements began no later than the oldest period of this window.</summary>
+    public bool IsWindowFull(string station, MeasuredSeries basis) => (Of(station).FirstMeasuredMs ??= basis.FindOldestMeasured()) <= basis.OldestMs;
+
+    /// <summary>Adds a forecast of the periods after the newest period of <paramref name="basis"/>.</summary>
+    public void Add(string station, MeasuredSeries basis, T forecast)
+    {
+        var actual = new double[horizon];
+        Array.Fill(actual, double.NaN);
+        Of(station).Pending.Enqueue(new PendingForecast(forecast, basis.NewestMs, actual));
+    }
+
+    /// <summary>Takes the actual values from the station's current window. Call it after each change of that window.</summary>
+    public void Observe(string station, MeasuredSeries current)
+    {
+        var forecasts = Of(station);
+        if (current.FindOldestMeasured() is { } oldestMs) forecasts.FirstMeasuredMs = Math.Min(forecasts.FirstMeasuredMs ?? oldestMs, oldestMs);
+        if (forecasts.Latest is { } previous && current.NewestMs > previous.NewestMs)
+        {
+            // After a gap, the previous newest period may have left the window.
+            Record(forecasts, previous.NewestMs, previous.NewestMs < current.OldestMs ? previous : current);
+            for (var periodMs = Math.Max(previous.NewestMs + current.PeriodMs, current.OldestMs); periodMs < current.NewestMs; periodMs += current.PeriodMs)
+                Record(forecasts, periodMs, current);
+        }
+
+        forecasts.Latest = current;
+        while (forecasts.Pending.TryPeek(out var oldest) && oldest.OriginMs + horizon * current.PeriodMs < current.NewestMs)
+            completed(station, forecasts.Pending.Dequeue().Forecast, oldest.Actual);
+    }
+
+    /// <summary>Completes all remaining forecasts, because the records have ended.</summary>
+    public void Finish()
+    {
+        foreach (var (station, forecasts) in stations)
+        {
+            if (forecasts.Latest is { } latest) Record(forecasts, latest.NewestMs, latest);
+            while (forecasts.Pending.TryDequeue(out var pending)) completed(station, pending.Forecast, pending.Actual);
+        }
+    }
+
+    private void Record(StationForecasts forecasts, long periodMs, MeasuredSeries series)
+    {
+        var value = series.At(periodMs);
+        foreach (var pending in forecasts.Pending)
+            if ((periodMs - pending.OriginMs) / series.PeriodMs is var lead && lead >= 1 && lead <= horizon) pending.Actual[lead - 1] = value;
+    }
+
+    private StationForecasts Of(string station)
+    {
+        if (!stations.TryGetValue(station, out var forecasts)) stations.Add(station, forecasts = new StationForecasts());
+        return forecasts;
+    }
+
+    private readonly record struct PendingForecast(T Forecast, long OriginMs, double[] Actual);
+
+    private sealed class StationForecasts
+    {
+        public Queue<PendingForecast> Pending { get; } = new();
+        public MeasuredSeries? Latest { get; set; }
+        public long? FirstMeasuredMs { get; set; }
+    }
+}

@@ -1,0 +1,161 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Kafka;
+
+namespace Analytics.Actors.Node.Offline;
+
+/// <summary>
+/// Runs records through the production reader and node core on virtual time, without a broker or a database. All offline commands and the test kits
+/// use this class, so they see the module inputs that a node builds. The same records always produce the same calls and events.
+/// </summary>
+internal sealed class OfflineRunner
+{
+    private const string StoreId = "000000000000";
+
+    private readonly PipelineConfiguration pipeline;
+    private readonly IOfflineObserver observer;
+    private readonly NodeCore core;
+    private readonly RunBuilder reader;
+    private readonly ShardSettings settings;
+    private readonly Dictionary<TopicPartition, long> nextOffsets = [];
+    private readonly Dictionary<TopicPartition, SourceOpening> sources = [];
+    private readonly Queue<Action> work = new();
+
+    public OfflineRunner(PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1)
+    {
+        this.pipeline = pipeline;
+        this.observer = observer;
+        NowMs = startMs;
+        settings = new ShardSettings { Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true }.WithoutStore();
+        // Every change is committed at once, so that effects appear together with their cause.
+        core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = 0, UrgentIntervalMs = 0 });
+        reader = new RunBuilder(_ => settings);
+        Handle(new ShardsAssigned(Enumerable.Range(0, shards).Select(shard => new ShardId(shard)).ToList()));
+        Drain();
+    }
+
+    /// <summary>The virtual time in Unix milliseconds.</summary>
+    public long NowMs { get; private set; }
+
+    /// <summary>Applies a record of a source topic at the current virtual time.</summary>
+    /// <param name="value">Null for a tombstone.</param>
+    public void Record(
+        TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null, ReadOnlyMemory<byte>? key = null,
+        IReadOnlyList<RecordHeader>? headers = null)
+    {
+        var record = new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null);
+        if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true })
+            record = record with { Headers = RecordHeader.AsText(headers ?? []) };
+        observer.OnRecord(record);
+        Route(record);
+        Drain();
+    }
+
+    /// <summary>Supplies the outcome of a call for which the observer returned none.</summary>
+    public void Return(CallId call, CallOutcome outcome)
+    {
+        Handle(new CallReturned(call, outcome, true));
+        Drain();
+    }
+
+    /// <summary>Returns the id of the batch that waits for a running call, or null if its result is a single result.</summary>
+    public string? BatchOf(CallId call) => core.Find(call.Shard)?.Calls.BatchOf(call);
+
+    /// <summary>Returns the forecast series as the station's window has it now, or null if the window has no data.</summary>
+    public MeasuredSeries? Measured(ShardId shard, string station, ForecastConfiguration forecast) =>
+        core.Find(shard)?.Stations.GetValueOrDefault(station)?.FindWindow(forecast.Topic) is { HasInput: true } window
+            ? window.Shape()?.FindMeasured(forecast.Of)
+            : null;
+
+    public void Advance(long ms) => AdvanceTo(NowMs + ms);
+
+    /// <summary>Advances virtual time and fires the timers that become due. An earlier time has no effect.</summary>
+    public void AdvanceTo(long untilMs)
+    {
+        while (core.NextDueMs is { } due && due <= untilMs)
+        {
+            NowMs = Math.Max(NowMs, due);
+            Handle(new TimePassed());
+            Drain();
+        }
+
+        NowMs = Math.Max(NowMs, untilMs);
+    }
+
+    private void Route(LogRecord record)
+    {
+        var (partition, offset) = (record.Partition, record.Offset);
+        if (!sources.TryGetValue(partition, out var opening))
+        {
+            sources.Add(partition, opening = new SourceOpening(partition, 0, offset, offset, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)]))
+            {
+                // All shards read a recorded partition that has no shard of its own here. The result is the same.
+                Reader = partition.Partition < settings.ShardCount ? settings.ReaderOf(partition) : null,
+            });
+            Handle(new SourceOpened(opening));
+        }
+
+        var next = nextOffsets.GetValueOrDefault(partition, offset);
+        if (offset < next) return;
+        nextOffsets[partition] = offset + 1;
+        List<RoutedRun> runs = [];
+        reader.Read(opening, next, [record], offset + 1, offset + 1, runs);
+        work.Enqueue(() => Handle(new RunArrived(runs.Single(), FetchStream.Front)));
+    }
+
+    private void Drain()
+    {
+        while (work.TryDequeue(out var next)) next();
+    }
+
+    private void Handle(NodeMessage message)
+    {
+        List<NodeEffect> effects = [];
+        core.Handle(message, NowMs, effects);
+        core.Settle(NowMs, effects);
+        List<ShardEvent> events = [];
+        core.TakeEvents(events);
+        foreach (var happened in events) observer.OnEvent(this, happened);
+        foreach (var effect in effects) Execute(effect);
+    }
+
+    private void Execute(NodeEffect effect)
+    {
+        if (NullStore.Respond(effect) is { } answer) work.Enqueue(() => Handle(answer));
+        switch (effect)
+        {
+            case SendMessage send:
+                work.Enqueue(() => Handle(new MessageArrived(send.Message)));
+                break;
+            case SendOutputs send:
+                foreach (var entry in send.Entries) Send(send, entry);
+                break;
+            case BeginCall begin:
+                if (observer.OnCall(this, begin.Call) is { } outcome) work.Enqueue(() => Handle(new CallReturned(begin.Call.Id, outcome, true)));
+                break;
+            case Warn warn:
+                throw new InvalidOperationException(warn.Text);
+            default:
+                break;
+        }
+    }
+
+    private void Send(SendOutputs send, OutboxEntry entry)
+    {
+        work.Enqueue(() => Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence)));
+        if (pipeline.SourceTopics.Any(topic => topic.Name == entry.Destination.Topic))
+        {
+            var origin = Header.OriginOf(entry);
+            work.Enqueue(() => Route(new LogRecord(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: origin)));
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Node.Offline;
+
+namespace Analytics.Actors.Node.Tracing;
+
+/// <summary>Runs the module calls of an <see cref="OfflineRunner"/>, and reports every effect as a line of a trace.</summary>
+/// <param name="answeredByHand">The modules whose calls wait for an <c>answer</c> line among the records.</param>
+/// <param name="write">Receives one effect as the fields of its JSON object: strings, numbers, and JSON as bytes.</param>
+internal sealed class TraceObserver(
+    PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, IReadOnlySet<string> answeredByHand,
+    Action<IReadOnlyList<(string Name, object Value)>> write) : IOfflineObserver
+{
+    private readonly Dictionary<(string Module, string Station), Queue<ModuleCall>> waiting = [];
+    private readonly Dictionary<string, string> firstSpellings = new(StringComparer.OrdinalIgnoreCase);
+    private readonly SourceItems derived = new(pipeline);
+
+    // The derived items of the record that is being processed, by station or device.
+    private ILookup<string, SourceItem>? currentItems;
+
+    /// <summary>Completes the oldest waiting call of the module and station. Returns false if no call waits.</summary>
+    public bool SupplyOutcome(OfflineRunner runner, string module, string station, CallOutcome outcome)
+    {
+        if (!waiting.TryGetValue((module, station), out var calls) || !calls.TryDequeue(out var call)) return false;
+        runner.Return(call.Id, outcome);
+        return true;
+    }
+
+    void IOfflineObserver.OnRecord(in LogRecord record) => currentItems = derived.Of(record).ToLookup(item => item.Id, StringComparer.Ordinal);
+
+    CallOutcome? IOfflineObserver.OnCall(OfflineRunner runner, ModuleCall call)
+    {
+        Print("call", ("module", call.Module.Name), ("station", call.Input.Station), ("batch", runner.BatchOf(call.Id) ?? ""),
+            ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()));
+        if (answeredByHand.Contains(call.Module.Name))
+        {
+            var key = (call.Module.Name, call.Input.Station);
+            if (!waiting.TryGetValue(key, out var calls)) waiting.Add(key, calls = new Queue<ModuleCall>());
+            calls.Enqueue(call);
+            return null;
+        }
+
+        var outcome = OfflineModules.Run(modules, call);
+        // The reason explains why no upload follows.
+        if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
+            Print("nothing", ("module", call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
+        return outcome;
+    }
+
+    void IOfflineObserver.OnEvent(OfflineRunner runner, ShardEvent happened)
+    {
+        switch (happened)
+        {
+            case EventApplied applied:
+                foreach (var (topic, isRemoval) in TargetsOf(applied)) Print(isRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", topic));
+                break;
+            case OutputStored kept:
+                Print("applied", ("station", kept.Station), ("topic", kept.Topic));
+                break;
+            case TombstoneIgnored empty:
+                Print("no-value", ("topic", empty.Source.Topic), ("partition", empty.Source.Partition), ("offset", empty.Place.Offset));
+                break;
+            case RecordFiltered skipped:
+                Print("skipped", ("topic", skipped.Topic));
+                break;
+            case Uploaded uploaded:
+                Print("upload", ("topic", uploaded.Topic), ("key", uploaded.Key), ("value", uploaded.Value));
+                break;
+            case DeadLettered { Letter: var letter }:
+                Print(
+                    "dead-letter", ("topic", letter.Source.Topic), ("partition", letter.Source.Partition), ("offset", letter.Offset),
+                    ("reason", letter.Reason.Code), ("index", letter.Index), ("detail", letter.Reason.Detail));
+                break;
+            case WarningsRaised noticed:
+                foreach (var (kind, what, count) in noticed.Notices.Describe(noticed.Station))
+                {
+                    (string, object)[] station = noticed.Station.Length > 0 ? [("station", noticed.Station)] : [];
+                    Print("notice", [.. station, ("topic", noticed.Topic), ("reason", kind), ("count", count), ("detail", WindowWarnings.Format(count, what))]);
+                }
+
+                break;
+            case StationAppeared { Station: var id } when !firstSpellings.TryAdd(id, id) && firstSpellings[id] != id:
+                Print("notice", ("station", id), ("reason", "id-case"), ("count", 1), ("detail",
+                    $"The station ids {id} and {firstSpellings[id]} differ only in letter case and are two stations. "
+                        + "Set \"stationIdCase\" to \"upper\" or \"lower\" in the pipeline to treat them as one."));
+                break;
+            case TimerFired fired:
+                Print("timer", ("kind", fired.Kind), ("entity", fired.Entity), ("time", runner.NowMs));
+                break;
+            default:
+                break;
+        }
+    }
+
+    // The event names only the Kafka topic. That name remains for lookup entries and OCPP frames, which go to a device and not to one declaration.
+    private IEnumerable<(string Topic, bool IsRemoval)> TargetsOf(EventApplied applied) =>
+        (pipeline.Sources.ContainsKey(applied.Source.Topic) ? currentItems?[applied.Station] ?? [] : [])
+        .Select(item => (item.Reader.IsDeviceWindow ? applied.Source.Topic : item.Reader.Name, item.Json.IsEmpty)).Distinct()
+        .DefaultIfEmpty((applied.Source.Topic, applied.IsRemoval));
+
+    private void Print(string what, params (string Name, object Value)[] members) => write([("event", what), .. members]);
+}
