@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Workers;
@@ -22,17 +23,29 @@ internal static class OfflineModules
         return pipeline with { Modules = selected };
     }
 
-    /// <summary>Runs one attempt of a call and waits for its outcome.</summary>
-    public static CallOutcome Run(IReadOnlyDictionary<string, IModule> modules, ModuleCall call)
+    /// <summary>Runs one attempt of a call and waits for its outcome, at most for the module's call timeout.</summary>
+    /// <exception cref="OperationCanceledException"><paramref name="cancellation"/> ended the wait.</exception>
+    public static CallOutcome Run(IReadOnlyDictionary<string, IModule> modules, ModuleCall call, CancellationToken cancellation = default)
     {
         if (!modules.TryGetValue(call.Module.Name, out var module)) return CallOutcome.WithoutCode;
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var token = stop.Token;
+        // Worker processes enforce the timeout themselves, and do not count the time that loading takes. Other code may block its thread forever.
+        var hasOwnTimeout = module is IExecutorModule;
         try
         {
-            return CallOutcome.Of(module.CallAsync(call.Input, CancellationToken.None).AsTask().GetAwaiter().GetResult());
+            var running = hasOwnTimeout ? module.CallAsync(call.Input, token).AsTask() : Task.Run(() => module.CallAsync(call.Input, token).AsTask(), token);
+            var limitMs = hasOwnTimeout || Debugger.IsAttached ? Timeout.Infinite : (int)Math.Min(call.Module.CallTimeoutMs, int.MaxValue);
+            if (Task.WaitAny([running], limitMs, cancellation) >= 0) return CallOutcome.Of(running.GetAwaiter().GetResult());
+            stop.Cancel();
+            return TimedOut(call);
         }
         catch (Exception failure)
         {
-            return ModuleErrors.Outcome(failure);
+            cancellation.ThrowIfCancellationRequested();
+            return failure is ModuleCallException && failure.Message == TimedOut(call).Reason ? TimedOut(call) : ModuleErrors.Outcome(failure);
         }
     }
+
+    private static CallOutcome TimedOut(ModuleCall call) => new(CallOutcomeKind.Timeout, default, $"timed out after {call.Module.CallTimeoutMs} ms");
 }

@@ -2,21 +2,23 @@ using System.Globalization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Models;
 
-/// <summary>Feeds past records to an <see cref="OfflineRunner"/> for a command. It shows the progress, and ends with the count of dead letters.</summary>
+/// <summary>Feeds past records to an <see cref="OfflineRunner"/> for a command. It shows the progress, and ends with an <see cref="OfflineSummary"/>.</summary>
 internal static class OfflineRun
 {
     // The virtual time that passes after the last record, so that retries and batch deadlines fire.
     private const long SettleMs = 60_000;
 
+    /// <exception cref="TimeoutException">Several consecutive calls of a module timed out.</exception>
     public static void Run(RecordHistory history, IOfflineObserver observer, TextWriter error, CancellationToken cancellation)
     {
         var progress = ProgressLine.ForStderr(error);
-        var counting = new CountingObserver(observer);
+        var summary = new OfflineSummary(history.Pipeline, history.File);
         OfflineRunner? runner = null;
         var records = 0L;
         var describe = () => history.Progress() is { } done
@@ -27,10 +29,12 @@ internal static class OfflineRun
             foreach (var line in history.Lines)
             {
                 cancellation.ThrowIfCancellationRequested();
-                runner ??= new OfflineRunner(history.Pipeline, counting, line.TimestampMs ?? 0);
-                runner.AdvanceTo(line.TimestampMs ?? 0);
+                var timeMs = line.TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None;
+                runner ??= new OfflineRunner(history.Pipeline, summary.Watch(new GuardedObserver(observer, cancellation)), Math.Max(0, timeMs));
+                runner.AdvanceTo(timeMs);
+                summary.Line = line.Line;
                 line.ApplyTo(runner);
-                records++;
+                if (line.IsRecord) records++;
                 progress.Report(describe);
             }
 
@@ -41,21 +45,34 @@ internal static class OfflineRun
             progress.Clear();
         }
 
-        foreach (var (reason, count) in counting.DeadLetters) error.WriteLine($"Dead letters: {count} {reason}");
+        summary.WriteUncalled(error);
+        summary.WriteTo(error);
+        if (summary.DeadLetters == 0) error.WriteLine("Dead letters: 0");
     }
 
-    private sealed class CountingObserver(IOfflineObserver inner) : IOfflineObserver
+    /// <summary>Ends the run when the user interrupts it, and when a module hangs, because every further call would take the whole timeout.</summary>
+    private sealed class GuardedObserver(IOfflineObserver inner, CancellationToken cancellation) : IOfflineObserver
     {
-        public SortedDictionary<string, long> DeadLetters { get; } = new(StringComparer.Ordinal);
+        private const int ConsecutiveTimeoutsMax = 3;
 
-        public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call) => inner.OnCall(runner, call);
+        private readonly Dictionary<string, int> timeouts = new(StringComparer.Ordinal);
+
+        public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var (outcome, name) = (inner.OnCall(runner, call), call.Module.Name);
+            if (outcome is not { Kind: CallOutcomeKind.Timeout }) timeouts.Remove(name);
+            else if ((timeouts[name] = timeouts.GetValueOrDefault(name) + 1) == ConsecutiveTimeoutsMax)
+            {
+                throw new TimeoutException($"{ConsecutiveTimeoutsMax} consecutive calls of module {name} {outcome.Value.Reason}, the last for station "
+                    + $"{call.Input.Station}. Fix the module, or raise its \"callTimeout\" in the pipeline.");
+            }
+
+            return outcome;
+        }
 
         public void OnRecord(in LogRecord record) => inner.OnRecord(record);
 
-        public void OnEvent(OfflineRunner runner, ShardEvent happened)
-        {
-            if (happened is DeadLettered { Letter.Reason.Code: var reason }) DeadLetters[reason] = DeadLetters.GetValueOrDefault(reason) + 1;
-            inner.OnEvent(runner, happened);
-        }
+        public void OnEvent(OfflineRunner runner, ShardEvent happened) => inner.OnEvent(runner, happened);
     }
 }

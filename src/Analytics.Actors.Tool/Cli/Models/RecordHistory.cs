@@ -9,6 +9,9 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <param name="Lines">The records and time steps in processing order. They are read while they are enumerated.</param>
 internal sealed record RecordHistory(PipelineConfiguration Pipeline, CodeOptions Code, IEnumerable<RecordedLine> Lines)
 {
+    /// <summary>The name of the records' file, for messages. Null if the records come from Kafka.</summary>
+    public string? File { get; init; }
+
     /// <summary>The start of the requested time range in Unix milliseconds. Earlier records only fill the windows.</summary>
     public long FromMs { get; init; } = long.MinValue;
 
