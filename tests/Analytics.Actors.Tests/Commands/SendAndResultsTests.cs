@@ -182,4 +182,33 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
         ((int)lines[0]["revision"]!).ShouldBe(2);
         lines[3]["result"]!.ToJsonString().ShouldBe("""{"peakKw":72.5,"forecast":[1,2,3,4.5]}""");
     }
+
+    [Fact]
+    public async Task Results_are_selected_by_time_and_recomputed_results_are_kept_apart()
+    {
+        static string Upload(string topic, int hour, string extra) => $$"""
+            {"topic": "{{topic}}", "partition": {{hour % 3}}, "timestamp": {{1762225200000 + hour * 3_600_000L}}, "value": {"batch_id": "METERS:0:{{hour}}", "stations": [{"hour": {{hour}}, "station_id": "S1"}], {{extra}} } }
+            """;
+        var uploads = Enumerable.Range(0, 90).Select(hour => Upload(output, hour, "\"version\": \"a1\""))
+            .Append(Upload(output, 90, "\"version\": \"b2\", \"recomputed\": true"));
+        (await RunAsync("send", "--as", "records", Write("uploads.jsonl", string.Join('\n', uploads)))).Code.ShouldBe(0);
+
+        (await HoursAsync()).ShouldBe(Enumerable.Range(80, 10).Reverse());
+        (await HoursAsync("--since", "2025-11-04T05:00:00Z", "--until", "2025-11-05T03:00:00Z")).ShouldBe(Enumerable.Range(2, 22).Reverse());
+        (await HoursAsync("--until", "2025-11-05T03:00:00Z", "--lines", "2")).ShouldBe([23, 22]);
+        (await HoursAsync("--recomputed")).ShouldBe([90]);
+        (await RunAsync("results", "peak_power", "--recomputed")).Lines[0].ShouldEndWith("METERS:0:90: 1 stations, version b2, recomputed");
+        (await RunAsync("results", "peak_power", "--lines", "1", "--json")).Output.ShouldContain("\"version\":\"a1\"");
+        (await RunAsync("results", "peak_power", "--since", "1h")).Error.ShouldContain($"No results for peak_power in {output} since ");
+        (await RunAsync("results", "peak_power", "--since", "1h", "--until", "2h")).Error.ShouldContain("must be earlier than --until");
+        (await RunAsync("results", "peak_power", "--until", "yesterday")).Error.ShouldStartWith("--until yesterday: The value must be a timestamp");
+        (await RunAsync("results", "peak_power", "--until", "1h", "--follow")).Code.ShouldBe(2);
+
+        async Task<IEnumerable<int>> HoursAsync(params string[] options)
+        {
+            var run = await RunAsync(["results", "peak_power", "--json", .. options]);
+            run.Error.ShouldBeEmpty();
+            return run.Lines.Select(line => (int)JsonNode.Parse(line)!["result"]!["hour"]!);
+        }
+    }
 }

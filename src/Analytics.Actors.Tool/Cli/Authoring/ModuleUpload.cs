@@ -19,6 +19,15 @@ internal sealed record ModuleUpload(
     /// <summary>Where the window of event time begins that it is of; null: it is of none.</summary>
     public string? Window { get; init; }
 
+    /// <summary>The version of the module that computed the results. Uploads of earlier releases have none.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>The stations whose results come from another version than <see cref="Version"/>.</summary>
+    public JsonObject? OtherVersions { get; init; }
+
+    /// <summary>True if <c>analytics recompute</c> published the results for a past batch.</summary>
+    public bool IsRecomputed { get; init; }
+
     int ITailItem.Count => Results.Count;
 
     /// <summary>The number of results beyond the requested limit.</summary>
@@ -26,7 +35,7 @@ internal sealed record ModuleUpload(
 
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
 
-    /// <summary>Null where the record is no upload: others may write to the topic, too.</summary>
+    /// <summary>Returns null if the record is not an upload. Other applications may also write to the topic.</summary>
     public static ModuleUpload? Read(in LogRecord record)
     {
         try
@@ -34,19 +43,12 @@ internal sealed record ModuleUpload(
             using var value = JsonDocument.Parse(record.Value, Deep);
             if (Read(value.RootElement) is not JsonObject upload) return null;
             var place = new TailPosition(record.TimestampMs, record.Partition.Partition, record.Offset);
-            if (upload["output"] is JsonObject alone && upload[Station] is { } station)
+            return Read(upload, place) is { } read ? read with
             {
-                var window = upload["window"] as JsonObject;
-                return new ModuleUpload(place, null, (int)Math.Max(1, Tables.Number(window?["revision"])), null, [KeyValuePair.Create(Text(station), alone)],
-                    [], [], 1) { Window = window?["start"]?.ToString() };
-            }
-
-            // "results" is the name in uploads of the format "legacy".
-            if ((upload["stations"] ?? upload["results"]) is not JsonArray results || upload["batch_id"] is not { } batch) return null;
-            var byStation = results.OfType<JsonObject>().Where(result => result[Station] is not null)
-                .Select(result => KeyValuePair.Create(Text(result[Station]), WithoutStationId(result))).ToList();
-            return new ModuleUpload(place, Text(batch), (int)Math.Max(1, Tables.Number(upload["revision"])), (int?)upload["expected_count"], byStation,
-                Texts(upload["failed"]), Texts(upload["missing"]), byStation.Count);
+                Version = upload["version"]?.ToString(),
+                OtherVersions = upload["versions"] as JsonObject,
+                IsRecomputed = upload["recomputed"]?.GetValueKind() == JsonValueKind.True,
+            } : null;
         }
         catch (Exception other) when (other is JsonException or InvalidOperationException or FormatException or ArgumentException)
         {
@@ -64,6 +66,23 @@ internal sealed record ModuleUpload(
             Missing = [.. Missing.Where(missing => missing == station)],
         };
         return its.Results.Count + its.Failed.Count + its.Missing.Count == 0 ? null : its;
+    }
+
+    private static ModuleUpload? Read(JsonObject upload, TailPosition place)
+    {
+        if (upload["output"] is JsonObject alone && upload[Station] is { } station)
+        {
+            var window = upload["window"] as JsonObject;
+            return new ModuleUpload(place, null, (int)Math.Max(1, Tables.Number(window?["revision"])), null, [KeyValuePair.Create(Text(station), alone)],
+                [], [], 1) { Window = window?["start"]?.ToString() };
+        }
+
+        // "results" is the name in uploads of the format "legacy".
+        if ((upload["stations"] ?? upload["results"]) is not JsonArray results || upload["batch_id"] is not { } batch) return null;
+        var byStation = results.OfType<JsonObject>().Where(result => result[Station] is not null)
+            .Select(result => KeyValuePair.Create(Text(result[Station]), WithoutStationId(result))).ToList();
+        return new ModuleUpload(place, Text(batch), (int)Math.Max(1, Tables.Number(upload["revision"])), (int?)upload["expected_count"], byStation,
+            Texts(upload["failed"]), Texts(upload["missing"]), byStation.Count);
     }
 
     // Of a member that a module wrote twice the last one counts, as for most readers.

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -43,7 +42,7 @@ internal sealed class RecordsCommand
         {
             OptionRange.Require("--last", parse.GetValue(last), LastMax);
             using var found = await platform.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
-            var sinceMs = parse.GetValue(since) is { } text ? TimeOf(text, found.Pipeline) : (long?)null;
+            var sinceMs = TimeRangeOptions.Time(since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             var most = parse.GetValue(last) ?? (sinceMs is null ? DefaultLast : LastMax);
             return await WriteAsync(parse, found, most, sinceMs, cancellation).ConfigureAwait(false);
         });
@@ -110,11 +109,6 @@ internal sealed class RecordsCommand
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         return CommandRoot.Done;
     }
-
-    private static long TimeOf(string text, PipelineConfiguration pipeline) =>
-        DurationText.TryParse(text, out var spanMs) ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - spanMs
-        : PositionText.TryRead(text, pipeline.TimeZone, out var place) && place.Kind == StartKind.Timestamp ? place.TimestampMs
-        : throw new BadArgumentsException($"--since {text}: The value must be a timestamp such as 2025-11-04T10:00:00+08:00 or a duration such as 2h.");
 
     /// <summary>A record formatted as one JSON line, with its position in the topic.</summary>
     internal sealed record RecordLine(TailPosition Place, string Line) : ITailItem

@@ -15,10 +15,14 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// <summary>The <c>results</c> command: prints a module's uploads as text or as JSON Lines.</summary>
 internal sealed class ResultsCommand
 {
-    private const int NamedMax = 5, ValueMax = 60;
+    private const int NamedMax = 5, ValueMax = 60, DefaultLines = 10, LinesMax = 10_000;
 
     private readonly Argument<string> module = new("MODULE") { Description = "Module name in the pipeline." };
-    private readonly Option<int> lines = new("--lines") { Description = "Number of latest results to print.", HelpName = "N", DefaultValueFactory = _ => 10 };
+    private readonly Option<int?> lines =
+        new("--lines") { Description = $"Number of latest results to print. [default: {DefaultLines}, or {LinesMax} with --since]", HelpName = "N" };
+    private readonly TimeRangeOptions times = new("Print the results that were uploaded");
+    private readonly Option<bool> recomputed =
+        new("--recomputed") { Description = "Print the results that \"analytics recompute\" has published instead of the live results." };
     private readonly Option<string?> station = new("--station") { Description = "Print only the results of this station.", HelpName = "ID" };
     private readonly Option<bool> follow = new("--follow") { Description = "Keep printing new results until Ctrl-C." };
     private readonly Option<bool> json = NodeClient.Json();
@@ -27,13 +31,15 @@ internal sealed class ResultsCommand
     {
         var command = new Command("results", "Print the results that a module has uploaded to Kafka, newest first, and the stations for which it fails.")
         {
-            module, lines, station, follow, json,
+            module, lines, station, times.Since, times.Until, recomputed, follow, json,
         };
         var platform = new KafkaTarget.Options(command);
         module.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
-            OptionRange.Require("--lines", parse.GetValue(lines), 10_000);
+            OptionRange.Require("--lines", parse.GetValue(lines) ?? DefaultLines, LinesMax);
+            if (parse.GetValue(follow) && parse.GetValue(times.Until) is not null)
+                throw new BadArgumentsException("--follow cannot be combined with --until, because it prints new results without an end. Remove one of them.");
             using var found = await platform.FindAsync(parse, "analytics-results", cancellation).ConfigureAwait(false);
             var name = parse.GetValue(module)!;
             var known = found.Pipeline.Modules;
@@ -47,13 +53,14 @@ internal sealed class ResultsCommand
             Examples:
               analytics results load_prediction
               analytics results load_prediction --station 4403001 --follow
+              analytics results load_prediction --station 4403001 --since 2025-11-04 --until 2025-11-05
               analytics results load_prediction --json | jq 'select(.outcome == "failed")'
 
             Each batch is shown with its id, its number of results, and its failed or missing stations. With --follow, results are in chronological order.
             If a node is reachable, the stations whose last call failed are listed first, with the reason. The command leaves no consumer group behind.
 
-            --json prints one line per station with the fields "time", "batch_id", "revision", "station", "outcome", "result" and, if known, "reason".
-            The outcome is result, failed or missing.
+            --json prints one line per station with the fields "time", "batch_id", "revision", "station", "outcome", "result" and, if known, "version"
+            and "reason". With --recomputed, each line also has "recomputed": true. The outcome is result, failed or missing.
             """);
         return command;
     }
@@ -61,21 +68,34 @@ internal sealed class ResultsCommand
     private async Task<int> ShowAsync(ParseResult parse, KafkaTarget platform, ModuleConfiguration configured, CancellationToken cancellation)
     {
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
-        var (only, most, isFollowed) = (parse.GetValue(station), parse.GetValue(lines), parse.GetValue(follow));
-        var asJson = parse.GetValue(json);
+        var (only, isFollowed, isRecomputed, asJson) = (parse.GetValue(station), parse.GetValue(follow), parse.GetValue(recomputed), parse.GetValue(json));
+        var range = times.Read(parse, platform.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
+        var most = parse.GetValue(lines) ?? (range.SinceMs is null ? DefaultLines : LinesMax);
         await using var reader = new TopicTail<ModuleUpload>(
             platform.Kafka, platform.Group, "results", configured.OutputTopic,
-            (record, _) => ModuleUpload.Read(record) is { } upload ? only is null ? upload : upload.Of(only) : null);
-        var newest = await reader.NewestAsync(most, cancellation).ConfigureAwait(false);
+            (record, _) => range.Contains(record.TimestampMs) && ModuleUpload.Read(record) is { } upload && upload.IsRecomputed == isRecomputed
+                ? only is null ? upload : upload.Of(only)
+                : null);
+        var newest = await reader.NewestAsync(most, cancellation, range.SinceMs, range.UntilMs).ConfigureAwait(false);
         var shown = Cut(newest ?? [], most);
-        foreach (var (timeMs, failing, reason) in await FailingAsync(platform, configured.Name, only, most, cancellation).ConfigureAwait(false))
+        var failures = isRecomputed ? [] : await FailingAsync(platform, configured.Name, only, most, cancellation).ConfigureAwait(false);
+        foreach (var (timeMs, failing, reason) in failures.Where(failure => range.Contains(failure.TimeMs)))
             await output.WriteLineAsync(asJson
                 ? Json(Line(timeMs, null, 1, failing, "failed", null, reason))
                 : Visible($"{RecordTimestamp.Format(timeMs)}  {failing}  failed: {reason}")).ConfigureAwait(false);
-        if (shown.Count == 0)
+        if (shown.Count == 0 && newest is not null && (range.IsLimited || isRecomputed))
+            await error.WriteLineAsync(ExplainEmptyRange(configured, only, range, isRecomputed, reader.IsTruncated)).ConfigureAwait(false);
+        else if (shown.Count == 0)
             await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(platform, configured, only, newest is null, reader.IsTruncated))).ConfigureAwait(false);
         foreach (var upload in isFollowed ? shown.Reverse() : shown) await WriteAsync(upload).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
+        if (range.SinceMs is not null && parse.GetValue(lines) is null && shown is [.., var oldest]
+            && (reader.HasOlder || shown.Count < newest!.Count || oldest.Omitted > 0))
+        {
+            await error.WriteLineAsync($"The time range may have more results than one call prints. To see earlier ones, pass --until "
+                + $"{DateTimeOffset.FromUnixTimeMilliseconds(oldest.Place.TimeMs + 1):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}.").ConfigureAwait(false);
+        }
+
         if (!isFollowed || newest is null) return newest is null ? CommandRoot.Failed : CommandRoot.Done;
         try
         {
@@ -127,6 +147,12 @@ internal sealed class ResultsCommand
         return cut;
     }
 
+    private static string ExplainEmptyRange(ModuleConfiguration module, string? station, TimeRange range, bool isRecomputed, bool isCutShort) =>
+        $"No {(isRecomputed ? "recomputed " : "")}results for {module.Name}{(station is null ? "" : $" and station {station}")} "
+        + $"in {(isCutShort ? "the latest records of " : "")}{module.OutputTopic}"
+        + (range.SinceMs is { } since ? $" since {RecordTimestamp.Format(since)}" : "")
+        + (range.UntilMs is { } until ? $" before {RecordTimestamp.Format(until)}." : ".");
+
     private static string ExplainEmpty(KafkaTarget platform, ModuleConfiguration module, string? station, bool isWithoutTopic, bool isCutShort)
     {
         var why = isWithoutTopic
@@ -151,8 +177,13 @@ internal sealed class ResultsCommand
         foreach (var failed in upload.Failed) yield return Line(failed, "failed", null);
         foreach (var missing in upload.Missing) yield return Line(missing, "missing", null);
 
-        string Line(string station, string outcome, JsonNode? result) =>
-            Json(ResultsCommand.Line(upload.Place.TimeMs, upload.Batch, upload.Revision, station, outcome, result, null));
+        string Line(string station, string outcome, JsonNode? result)
+        {
+            var line = ResultsCommand.Line(upload.Place.TimeMs, upload.Batch, upload.Revision, station, outcome, result, null);
+            if (result is not null && (upload.OtherVersions?[station]?.ToString() ?? upload.Version) is { } version) line["version"] = version;
+            if (upload.IsRecomputed) line["recomputed"] = true;
+            return Json(line);
+        }
     }
 
     private static JsonObject Line(long timeMs, string? batch, int revision, string station, string outcome, JsonNode? result, string? reason)
@@ -182,7 +213,8 @@ internal sealed class ResultsCommand
         }
 
         var count = upload.Expected is { } expected ? $"{upload.Given} of {expected} stations" : $"{upload.Given} stations";
-        yield return Visible($"{time}  {upload.Batch}: {count}{revision}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
+        var source = (upload.Version is null ? "" : $", version {upload.Version}") + (upload.IsRecomputed ? ", recomputed" : "");
+        yield return Visible($"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
         foreach (var (station, result) in upload.Results) yield return Screen.Truncate(Visible($"  {station}  {Brief(result)}"), width);
         if (upload.Omitted > 0) yield return $"  and {upload.Omitted} more (--lines, --station)";
     }

@@ -30,6 +30,9 @@ internal sealed class TopicTail<T>(
     // Limits the search for a station that rarely appears. Scanning more records would take minutes.
     public const int ScannedMax = 100_000;
     private const int FirstStep = 20, StepGrowth = 8;
+
+    // Several producers write to a partition, so its timestamps are only roughly in order.
+    private const long DisorderMs = 60_000;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly PositionLookup lookup = new(kafka, $"{group}.{role}", timeout: TimeSpan.FromSeconds(5));
@@ -42,6 +45,9 @@ internal sealed class TopicTail<T>(
     /// <summary>True if the scan stopped before the start of the topic, so older records may still match.</summary>
     public bool IsTruncated => tails.Exists(tail => tail.From > tail.Low && tail.Count == 0);
 
+    /// <summary>True if a partition has records in the requested range that the scan did not reach.</summary>
+    public bool HasOlder => tails.Exists(tail => tail.From > tail.Low);
+
     /// <summary>Those that there are, as far as this user may see them.</summary>
     public IEnumerable<string> Topics { get; private set; } = [];
 
@@ -51,10 +57,11 @@ internal sealed class TopicTail<T>(
     /// <summary>
     /// What is newest, that first, and holds at least so many together if there are so many; null where there is no such topic.
     /// </summary>
-    /// <param name="sinceMs">Nothing older is looked at; null: everything may be.</param>
+    /// <param name="sinceMs">The scan ends at the first offset with this time. Null scans back to the start of the topic.</param>
+    /// <param name="untilMs">The scan begins shortly after this time, so the caller must still filter. Null begins at the end of the topic.</param>
     /// <exception cref="TopicException">This user may not read it.</exception>
     /// <exception cref="BrokerUnavailableException">The brokers do not answer in time.</exception>
-    public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null)
+    public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
     {
         var counts = await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
         Topics = counts.Keys;
@@ -66,7 +73,9 @@ internal sealed class TopicTail<T>(
         {
             var low = sinceMs is not { } ms ? facts.Log.Low
                 : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, ms)).WaitAsync(cancellation).ConfigureAwait(false);
-            tails.Add(new PartitionTail(partition, low, facts.Log.High));
+            var high = untilMs is not { } endMs ? facts.Log.High
+                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, endMs + DisorderMs)).WaitAsync(cancellation).ConfigureAwait(false);
+            tails.Add(new PartitionTail(partition, low, Math.Max(low, high)));
         }
 
         consumer = new DataConsumer(kafka, $"{group}.{role}", new RangeSink(null, 0, 0, (_, _) => { }), role: role, rights: rights);
