@@ -38,8 +38,8 @@ public sealed record DataQuality
     public required IReadOnlyList<KeyValuePair<string, double>> AgeSeconds { get; init; }
 
     /// <summary>
-    /// The number of periods without a measured value in each available grid. The key is the topic. The topic's <c>fill</c> defines the values that
-    /// the input has for these periods.
+    /// The number of periods without a measured value in each available grid, and the number of padded entries in each window with <c>pad</c>.
+    /// The key is the topic. The topic's <c>fill</c> defines the values that the input has for these periods.
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, int>> FilledPeriods { get; init; } = [];
 
@@ -190,11 +190,13 @@ public sealed class ModuleInput
     {
         json.Add("{\"available_topics\":"u8).AddStrings(Quality.AvailableTopics).Add(",\"missing_topics\":"u8).AddStrings(Quality.MissingTopics)
             .Add(",\"stale_topics\":"u8).AddStrings(Quality.StaleTopics).Add(",\"failed_topics\":{"u8);
-        var (failed, ages) = (Quality.FailedTopics, Quality.AgeSeconds);
+        var (failed, ages, filled) = (Quality.FailedTopics, Quality.AgeSeconds, Quality.FilledPeriods);
         for (var index = 0; index < failed.Count; index++) json.Separate(index).AddString(failed[index].Key).Add(":"u8).AddString(failed[index].Value);
         json.Add("},\"total_topics\":"u8).AddNumber(Quality.TotalTopics).Add(",\"availability_ratio\":"u8).AddNumber(Quality.AvailabilityRatio)
             .Add(",\"age_seconds\":{"u8);
         for (var index = 0; index < ages.Count; index++) json.Separate(index).AddString(ages[index].Key).Add(":"u8).AddNumber(ages[index].Value);
+        json.Add("},\"filled_periods\":{"u8);
+        for (var index = 0; index < filled.Count; index++) json.Separate(index).AddString(filled[index].Key).Add(":"u8).AddNumber(filled[index].Value);
         json.Add("},\"overwritten\":"u8).AddStrings(Quality.Overwritten).Add("}"u8);
     }
 }

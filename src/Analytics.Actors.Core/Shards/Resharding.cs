@@ -189,7 +189,7 @@ internal sealed class Resharding
         captured.Superseded = true;
         var window = TopicWindows.Load(topic, pipeline.TimeZone, own.State!);
         window.Expire(StationRows.AsOfMs(captured, capturedMs));
-        if (window.Shape() is { } fragment) captured.Json = fragment.Saved;
+        if (window.Shape() is { } fragment) SavedFragments.Save(fragment, captured, null);
     }
 
     private StoredShards Finish()

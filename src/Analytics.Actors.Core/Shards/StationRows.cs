@@ -7,7 +7,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Samples;
-using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Shards;
@@ -147,7 +146,8 @@ internal static class StationRows
         foreach (var queue in station.Queues.All)
         {
             if (queue.Count == 0) continue;
-            foreach (var trigger in queue.All) state.Triggers.Add(SaveTrigger(trigger));
+            var forecast = station.Context.Modules.GetValueOrDefault(queue.Name)?.Forecast;
+            foreach (var trigger in queue.All) state.Triggers.Add(SaveTrigger(trigger, forecast));
         }
 
         foreach (var seconds in station.WaitingForSecond.All)
@@ -170,7 +170,7 @@ internal static class StationRows
         return state;
     }
 
-    private static TriggerState SaveTrigger(Trigger trigger)
+    private static TriggerState SaveTrigger(Trigger trigger, ForecastConfiguration? forecast)
     {
         var state = new TriggerState
         {
@@ -187,11 +187,11 @@ internal static class StationRows
         foreach (var debt in trigger.Batches) state.Batches.Add(BatchStateMessage.ToMessage(debt));
         if (trigger.Captured is { } captured)
         {
-            foreach (var topic in captured.Topics) state.Topics.Add(SaveCaptured(topic));
+            foreach (var topic in captured.Topics) state.Topics.Add(SaveCaptured(topic, forecast));
         }
         else
         {
-            foreach (var pinned in trigger.Pinned) state.Topics.Add(SaveCaptured(pinned));
+            foreach (var pinned in trigger.Pinned) state.Topics.Add(SaveCaptured(pinned, forecast));
         }
 
         if (trigger.Span is { } span) (state.SpanStartMs, state.SpanEndMs, state.SpanRevision) = (span.StartMs, span.EndMs, span.Revision);
@@ -199,7 +199,7 @@ internal static class StationRows
         return state;
     }
 
-    private static Protocol.CapturedTopic SaveCaptured(Stations.CapturedTopic captured)
+    private static Protocol.CapturedTopic SaveCaptured(Stations.CapturedTopic captured, ForecastConfiguration? forecast)
     {
         var saved = new Protocol.CapturedTopic
         {
@@ -214,7 +214,7 @@ internal static class StationRows
         try
         {
             // Some fragments write their JSON only now.
-            if (captured.IsSuperseded && captured.Fragment is { } fragment) saved.Json = fragment.Saved;
+            if (captured.IsSuperseded && captured.Fragment is { } fragment) SavedFragments.Save(fragment, saved, forecast);
         }
         catch (Exception cause)
         {
@@ -285,7 +285,7 @@ internal static class StationRows
         var status = (TopicStatus)saved.Status;
         if (saved.Superseded)
         {
-            var fragment = saved.Json.IsEmpty ? null : JsonFragment.Parse(saved.Json.Memory);
+            var fragment = SavedFragments.Load(saved);
             return new Stations.CapturedTopic(saved.Topic, status, saved.Reason, saved.AgeSeconds, fragment, null, -1) { IsStale = saved.Stale };
         }
 

@@ -159,6 +159,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
         List<string>? missing = null;
         List<string>? stale = null;
         List<KeyValuePair<string, string>>? failed = null;
+        List<KeyValuePair<string, int>>? filled = null;
         foreach (ref readonly var topic in Topics.AsSpan())
         {
             switch (topic.Status)
@@ -167,6 +168,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
                     available[availableCount] = topic.Topic;
                     ages[availableCount++] = KeyValuePair.Create(topic.Topic, topic.AgeSeconds);
                     if (topic.Fragment is not null) fragments[fragmentCount++] = new TopicFragment(topic.Topic, topic.Fragment);
+                    if (topic.Fragment?.FilledPeriods is { } periods) (filled ??= new(1)).Add(KeyValuePair.Create(topic.Topic, periods));
                     if (topic.IsStale) (stale ??= []).Add(topic.Topic);
                     break;
                 case TopicStatus.Failed:
@@ -189,6 +191,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
                 FailedTopics = failed ?? (IReadOnlyList<KeyValuePair<string, string>>)[],
                 TotalTopics = Topics.Length,
                 AgeSeconds = ages,
+                FilledPeriods = filled ?? (IReadOnlyList<KeyValuePair<string, int>>)[],
                 Overwritten = owners.FindOverwritten(fragments),
             },
             owners) { Span = Span };

@@ -16,6 +16,9 @@ public abstract class InputFragment
     /// <summary>The fragment as one JSON object. The value is cached because every checkpoint stores the input of a pending call again.</summary>
     internal ByteString Saved => saved ??= UnsafeByteOperations.UnsafeWrap(this.ToJsonObject());
 
+    /// <summary>The number of periods without a measured value, or null if the fragment is neither a grid nor a padded list.</summary>
+    internal virtual int? FilledPeriods => null;
+
     /// <summary>The names of the fields, in serialization order.</summary>
     public abstract IReadOnlyList<string> Names { get; }
 

@@ -39,7 +39,7 @@ internal static class Golden
         members.Remove("normalCap");
         members.Remove("errorHost");
         if (members["_data_quality"] is not JsonObject quality) return input;
-        foreach (var added in new[] { "stale_topics", "failed_topics", "age_seconds", "overwritten" }) quality.Remove(added);
+        foreach (var added in new[] { "stale_topics", "failed_topics", "age_seconds", "filled_periods", "overwritten" }) quality.Remove(added);
         return input;
     }
 

@@ -173,6 +173,7 @@ public class GridWritingTests
             writer.WriteNumber("total_topics", input.Quality.TotalTopics);
             writer.WriteNumber("availability_ratio", input.Quality.AvailabilityRatio);
             WriteEmpty(writer, "age_seconds", false);
+            WriteEmpty(writer, "filled_periods", false);
             WriteEmpty(writer, "overwritten", true);
             writer.WriteEndObject();
             writer.WriteEndObject();

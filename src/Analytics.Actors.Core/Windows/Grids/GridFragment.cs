@@ -19,6 +19,7 @@ internal sealed class GridFragment : InputFragment
     private readonly int keysAt;
 
     private WeakCache<Cache> cache;
+    private int filledPeriods = -1;
 
     public GridFragment(TopicConfiguration topic, GridColumns grid, string[] names)
     {
@@ -42,6 +43,8 @@ internal sealed class GridFragment : InputFragment
     }
 
     public override IReadOnlyList<string> Names => names;
+
+    internal override int? FilledPeriods => filledPeriods >= 0 ? filledPeriods : filledPeriods = CountFilledPeriods();
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
@@ -84,6 +87,24 @@ internal sealed class GridFragment : InputFragment
 
     internal override MeasuredSeries? FindMeasured(string name) =>
         new(grid.Axis, grid.EndLocalMs, grid.Count, Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
+
+    private int CountFilledPeriods()
+    {
+        if (Array.Exists(grid.Single, IsComplete) || Array.Exists(grid.Keyed, IsComplete)) return 0;
+        var filled = 0;
+        for (var row = 0; row < grid.Count; row++)
+            if (!grid.HasRow(row) || !(HasNumber(grid.Single, row) || HasNumber(grid.Keyed, row))) filled++;
+        return filled;
+
+        static bool IsComplete(GridColumn? column) => column is { Width: > 0 } && !column.HasMissing();
+    }
+
+    private static bool HasNumber(GridColumn?[] columns, int row)
+    {
+        foreach (var column in columns)
+            if (column is not null && column.HasNumber(row)) return true;
+        return false;
+    }
 
     private DateTime LocalTimeOf(int row) =>
         DateTime.SpecifyKind(DateTime.UnixEpoch.AddMilliseconds(grid.Axis.LocalMs(grid.PeriodLocalMs(row))), DateTimeKind.Unspecified);

@@ -109,7 +109,7 @@ internal static class FieldsShape
             members.Add(plan.Fields[field].Name, List(plan.Topic, columns[field], times));
         }
 
-        return members.ToFragment();
+        return WithPadding(plan.Topic, members.ToFragment(), entries.Length);
     }
 
     private static InputFragment? ShapeAllFields(WindowPlan plan, ReadOnlySpan<Entry> entries)
@@ -134,8 +134,11 @@ internal static class FieldsShape
         var times = Times(entries);
         var members = new FragmentBuilder(plan, names.Count);
         foreach (var name in names) members.Add(name, List(plan.Topic, columns[name], times));
-        return members.ToFragment();
+        return WithPadding(plan.Topic, members.ToFragment(), entries.Length);
     }
+
+    private static InputFragment? WithPadding(TopicConfiguration topic, JsonFragment? lists, int entries) =>
+        lists is not null && topic.Pad ? new FilledFragment(lists, Math.Max(0, topic.Window - entries)) : lists;
 
     /// <summary>Entries arrive in any order; where their times do not ascend, they count as equally far apart.</summary>
     private static long[] Times(ReadOnlySpan<Entry> entries)

@@ -26,6 +26,10 @@ internal static class FragmentJson
         [.. fragment?.Names ?? [], member], [.. fragment?.Names.Select(fragment.GetJson) ?? [], json]);
 
     /// <summary>Nests all fields in one object with the given name. Returns the fragment unchanged if the name is null.</summary>
-    internal static InputFragment NestUnder(this InputFragment fragment, string? member) =>
-        member is null ? fragment : new JsonFragment([member], [fragment.ToJsonObject()]);
+    internal static InputFragment NestUnder(this InputFragment fragment, string? member)
+    {
+        if (member is null) return fragment;
+        var nested = new JsonFragment([member], [fragment.ToJsonObject()]);
+        return fragment.FilledPeriods is { } filled ? new FilledFragment(nested, filled, fragment.FindMeasured) : nested;
+    }
 }

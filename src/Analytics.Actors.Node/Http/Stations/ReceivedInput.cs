@@ -32,6 +32,8 @@ internal static class ReceivedInput
                 FailedTopics = [.. Entries("failed_topics").Select(topic => KeyValuePair.Create(topic.Key, topic.Value!.GetValue<string>()))],
                 TotalTopics = (int)Number(quality?["total_topics"]),
                 AgeSeconds = [.. Entries("age_seconds").Select(topic => KeyValuePair.Create(topic.Key, Number(topic.Value)))],
+                FilledPeriods = [.. Entries("filled_periods").Select(topic => KeyValuePair.Create(topic.Key, (int)Number(topic.Value)))],
+                StaleTopics = Names("stale_topics"),
                 Overwritten = Names("overwritten"),
             });
         }

@@ -1,0 +1,36 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Shaping;
+
+namespace Analytics.Actors.Core.Shards;
+
+/// <summary>Stores and restores the fragment of a pending call whose window has changed since the capture.</summary>
+internal static class SavedFragments
+{
+    /// <param name="forecast">The declaration of the called module, whose result can be scored only with the measured values of its input.</param>
+    public static void Save(InputFragment fragment, CapturedTopic saved, ForecastConfiguration? forecast)
+    {
+        saved.Json = fragment.Saved;
+        if (fragment.FilledPeriods is { } filled) saved.FilledPeriods = filled;
+        if (forecast?.Topic != saved.Topic || fragment.FindMeasured(forecast.Of) is not { } series) return;
+        saved.Measured = new MeasuredSeriesState { Name = forecast.Of, PeriodMs = series.PeriodMs, NewestMs = series.NewestMs };
+        saved.Measured.Values.Capacity = series.Count;
+        for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs) saved.Measured.Values.Add(series.At(periodMs));
+    }
+
+    public static InputFragment? Load(CapturedTopic saved)
+    {
+        if (saved.Json.IsEmpty) return null;
+        var fields = JsonFragment.Parse(saved.Json.Memory);
+        if (!saved.HasFilledPeriods) return fields;
+        if (saved.Measured is not { } measured) return new FilledFragment(fields, saved.FilledPeriods);
+        // Scoring compares positions on the axis and never converts them to times, so the time zone is not stored.
+        var axis = new PeriodAxis(LocalClock.Utc, measured.PeriodMs);
+        var series = new MeasuredSeries(axis, measured.NewestMs, measured.Values.Count, GridColumn.Of([.. measured.Values], 1, null));
+        var name = measured.Name;
+        return new FilledFragment(fields, saved.FilledPeriods, wanted => wanted == name ? series : null);
+    }
+}
