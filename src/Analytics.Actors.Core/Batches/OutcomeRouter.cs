@@ -16,12 +16,15 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
     public void OpenLocalBatch(string module, PendingBatch debt, string station, bool isKnown, long nowMs) =>
         batches.Open(module, debt, station, isKnown, nowMs);
 
+    /// <summary>Returns true if no record can carry the result.</summary>
+    public bool IsTooLarge(ReadOnlyMemory<byte> result) => result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096;
+
     /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error.</summary>
     public void Route(
         string station, string module, in PendingBatch debt, Outcome outcome, ReadOnlyMemory<byte> result, string reason, int attempt, long nowMs,
         CompletedCall? call = null)
     {
-        if (result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096)
+        if (IsTooLarge(result))
         {
             outcome = Outcome.Error;
             reason = $"the result is {result.Length} bytes, which exceeds the limit of {settings.RecordBytesMax - 4096} bytes (maxRecordBytes)";

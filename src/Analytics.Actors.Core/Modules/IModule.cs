@@ -39,6 +39,9 @@ public abstract class SynchronousModule : IModule
 /// <summary>The return value of a module call: one JSON object, or no result. The default value is <see cref="Nothing"/>.</summary>
 public readonly struct ModuleResult
 {
+    /// <summary>The maximum size of a module's private state for one station, in bytes of JSON (256 KiB). A larger state fails the attempt.</summary>
+    public const int StateBytesMax = 256 * 1024;
+
     private const int LevelsMax = 64;
     private const int ReasonLengthMax = 300;
 
@@ -66,7 +69,8 @@ public readonly struct ModuleResult
     /// Returns this result, or this absence of a result, with the module's new private state for the station. The node checkpoints the state together
     /// with the outcome and passes it to the next call as <see cref="ModuleInput.State"/>. The state is never uploaded.
     /// </summary>
-    /// <param name="json">One JSON object in UTF-8. <c>{}</c> deletes the state. The bytes are not copied, so do not change them afterwards.</param>
+    /// <param name="json">One JSON object in UTF-8, at most <see cref="StateBytesMax"/> bytes long. <c>{}</c> deletes the state. The bytes are not
+    /// copied, so do not change them afterwards.</param>
     public ModuleResult WithState(ReadOnlyMemory<byte> json) => this with { State = json };
 
     /// <summary>The module has no result for this station in this call, and says why. This is not an error, so the call is not retried.</summary>
@@ -99,29 +103,36 @@ public readonly struct ModuleResult
     /// Returns why the bytes are not a valid result, or null for one UTF-8 JSON object whose strings can be decoded. The host validates a result
     /// before it passes the result to a shard, so that a result that cannot be written to an upload fails only its own station.
     /// </summary>
-    internal static string? Validate(ReadOnlySpan<byte> json)
+    internal static string? Validate(ReadOnlySpan<byte> json, string subject = "the module result")
     {
-        if (!System.Text.Unicode.Utf8.IsValid(json)) return "the module result is not valid UTF-8";
+        if (!System.Text.Unicode.Utf8.IsValid(json)) return $"{subject} is not valid UTF-8";
         // The fast scanner accepts valid results. The slower reader below produces the error message.
         if (json is [(byte)'{', ..] && Records.Json.JsonScanner.SkipValue(json, 0, LevelsMax) == json.Length) return null;
         var reader = new System.Text.Json.Utf8JsonReader(json, new() { MaxDepth = LevelsMax });
         try
         {
             if (!reader.Read() || reader.TokenType != System.Text.Json.JsonTokenType.StartObject)
-                return "the module result is not a JSON object";
+                return $"{subject} is not a JSON object";
             while (reader.Read())
             {
                 if (reader.ValueIsEscaped && Records.Json.JsonText.HasLoneSurrogate(reader.ValueSpan))
-                    return "the module result contains a string with an unpaired surrogate";
+                    return $"{subject} contains a string with an unpaired surrogate";
             }
 
             return null;
         }
         catch (System.Text.Json.JsonException failure)
         {
-            return $"the module result is not a JSON object: {failure.Message}";
+            return $"{subject} is not a JSON object: {failure.Message}";
         }
     }
+
+    /// <summary>Returns why the bytes are not a valid private state, or null if they are valid or empty.</summary>
+    internal static string? ValidateState(ReadOnlySpan<byte> json) =>
+        json.IsEmpty ? null
+        : json.Length > StateBytesMax
+            ? FormattableString.Invariant($"the module state is {json.Length} bytes, which exceeds the limit of {StateBytesMax} bytes. Keep less data in it.")
+        : Validate(json, "the module state");
 
     /// <summary>Creates a result with a JSON writer, for example <c>ModuleResult.Write(json =&gt; json.WriteNumber("power", 7.5))</c>.</summary>
     /// <param name="write">Writes the properties of the result. This method writes the enclosing braces.</param>

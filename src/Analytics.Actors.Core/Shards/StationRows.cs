@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Samples;
 using Google.Protobuf;
@@ -22,11 +23,14 @@ internal static class StationRows
     /// <summary>The station that a window's row belongs to.</summary>
     public static string StationOf(string windowKey) => windowKey[..windowKey.LastIndexOf(KeySeparator)];
 
-    /// <summary>The keys of all windows that these stations may have.</summary>
+    /// <summary>The part of a window's key that follows the station id.</summary>
+    public static ReadOnlySpan<char> NameOf(string windowKey) => windowKey.AsSpan(windowKey.LastIndexOf(KeySeparator) + 1);
+
+    /// <summary>The keys of all windows and private states that these stations may have. A disabled module keeps its state.</summary>
     public static IReadOnlyList<string> WindowKeys(IEnumerable<string> stations, PipelineConfiguration pipeline)
     {
         var topics = pipeline.Topics.Values.Where(topic => topic.Scope == TopicScope.Station).SelectMany(RowNamesOf)
-            .Concat(pipeline.Spans.Keys).Concat(pipeline.DeviceWindows.Keys).ToList();
+            .Concat(pipeline.Spans.Keys).Concat(pipeline.DeviceWindows.Keys).Concat(pipeline.Modules.Keys.Select(ModuleStateRows.RowName)).ToList();
         return [.. stations.SelectMany(station => topics.Select(topic => WindowKey(station, topic)))];
     }
 
@@ -46,6 +50,7 @@ internal static class StationRows
                 entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, RowName(window.Topic.Name, number)), state));
         }
 
+        ModuleStateRows.SaveChanged(station, entities);
         if (station.CoreIsDirty || !station.WakeIsSaved)
         {
             station.SavedWakeMs = station.NextDueMs;
@@ -78,6 +83,7 @@ internal static class StationRows
             if (row.Kind != EntityKind.Window) own = row;
             else if (context.Pipeline.FindWindow(TopicOf(row)) is { } topic)
                 station.Restore(context.WindowContexts.Of(topic), row.State!, ExtraRowsOf(topic, row, rows));
+            else if (ModuleStateRows.Read(row) is { } state) (station.States ??= new ModuleStates()).Restore(state);
         }
 
         if (own is not null) LoadStation(station, own);
@@ -103,7 +109,8 @@ internal static class StationRows
 
     /// <summary>The pipeline has the topic, or the module, that a window's row is of.</summary>
     public static bool HasWindow(PipelineConfiguration pipeline, string key) =>
-        key[(key.LastIndexOf(KeySeparator) + 1)..] is var name
+        ModuleStateRows.ModuleOf(key) is { } module ? pipeline.Modules.ContainsKey(module)
+        : NameOf(key).ToString() is var name
         && (pipeline.FindWindow(name) ?? pipeline.FindWindow(name.Split('#')[0])) is { Scope: TopicScope.Station } topic && RowNamesOf(topic).Contains(name);
 
     /// <summary>True if the row belongs to a window of a device.</summary>
@@ -116,7 +123,7 @@ internal static class StationRows
     /// <summary>Whether a station's own row says that an operator has paused it.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
 
-    private static string WindowKey(string station, string topic) => station + KeySeparator + topic;
+    public static string WindowKey(string station, string topic) => station + KeySeparator + topic;
 
     /// <summary>Loads the windows of one station's declared topics from its rows.</summary>
     public static IEnumerable<TopicWindow> LoadWindows(IEnumerable<EntityState> rows, PipelineConfiguration pipeline)
@@ -138,7 +145,7 @@ internal static class StationRows
         topic.Grid is not { IsSampled: true } ? null
         : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State).FirstOrDefault();
 
-    private static string TopicOf(EntityState row) => row.Key[(row.Key.LastIndexOf(KeySeparator) + 1)..];
+    private static string TopicOf(EntityState row) => NameOf(row.Key).ToString();
 
     private static StationState SaveStation(Station station)
     {
@@ -167,6 +174,7 @@ internal static class StationRows
         foreach (var (module, due) in station.Intervals.All) state.Intervals.Add(new IntervalState { Module = module, DueMs = due });
         state.WakeMs = station.SavedWakeMs ?? 0;
         state.Paused = station.IsPaused;
+        if (station.States is { ExpiresMs: not DueTimes.Never } states) state.StatesExpireMs = states.ExpiresMs;
         return state;
     }
 
@@ -230,6 +238,7 @@ internal static class StationRows
         var state = StationState.Parser.ParseFrom(row.State);
         station.WasSaved = true;
         station.IsPaused = state.Paused;
+        if (state.StatesExpireMs > 0 && station.States is { } states) states.ExpiresMs = state.StatesExpireMs;
         station.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         foreach (var saved in state.Triggers.OrderBy(trigger => trigger.Id))
         {

@@ -16,15 +16,17 @@ internal sealed partial class Station
     /// True if the pipeline has devices, and this actor has none of the state of a station. It is then not counted as a station, and no module is called
     /// for it. An actor can be both, such as a charger without a lookup, or a site whose id is the key of a list of devices.
     /// </summary>
-    public bool IsDeviceOnly => Context.HasDevices && !HasStationState && intervals.All.Count == 0;
+    public bool IsDeviceOnly => Context.HasDevices && !HasStationState && intervals.All.Count == 0 && !HasModuleState;
 
-    private bool HasStationState
+    private bool HasStationState => HasData || IsPaused || !HasNoPendingWork;
+
+    private bool HasData
     {
         get
         {
             foreach (var window in windows.All.All)
                 if (window is not DeviceWindow && !window.IsEmpty) return true;
-            return IsPaused || !HasNoPendingWork;
+            return false;
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed partial class Station
     /// <summary>The number of pending calls: waiting, queued or running.</summary>
     public int TriggerCount => calls.Count;
 
-    public bool IsDirty => isDirty || windows.IsDirty || !WakeIsSaved;
+    public bool IsDirty => isDirty || windows.IsDirty || States is { IsDirty: true } || !WakeIsSaved;
 
     /// <summary>The pending calls, for diagnostics.</summary>
     public IReadOnlyList<OpenCall> OpenCalls => OpenCall.Of(calls.Queues);
@@ -101,8 +101,8 @@ internal sealed partial class Station
     /// <summary>True if the station may be passivated: its state is saved and nothing is pending.</summary>
     internal bool CanPassivate => !IsDirty && HasNoPendingWork && windows.SilenceDueMs == DueTimes.Never;
 
-    /// <summary>True if the station may be deleted: it has no data, no pending or stuck calls, and is not paused.</summary>
-    public bool IsEmpty => windows.IsEmpty && !IsPaused && HasNoPendingWork;
+    /// <summary>True if the station may be deleted: it has no data, no private state, no pending or stuck calls, and is not paused.</summary>
+    public bool IsEmpty => windows.IsEmpty && !IsPaused && HasNoPendingWork && !HasModuleState;
 
     private bool HasNoPendingWork => calls.IsIdle && !seconds.HasWaiting;
 
@@ -117,6 +117,7 @@ internal sealed partial class Station
         get
         {
             var first = Math.Min(windows.SilenceDueMs, Math.Min(spans.DueMs, periods.DueMs));
+            if (States is { } states) first = Math.Min(first, states.ExpiresMs);
             var due = DueTimes.Earlier(first == DueTimes.Never ? null : first, calls.NextDueMs(!Context.Calls.IsHolding));
             foreach (ref readonly var interval in intervals.All.All) due = DueTimes.Earlier(due, interval.DueMs);
             return due;
@@ -178,6 +179,7 @@ internal sealed partial class Station
         if (FindWindow(topic.Name) is not { } window) return;
         window.Retire();
         windows.Empty(this, topic);
+        ReviewStates(nowMs);
     }
 
     /// <summary>
@@ -186,7 +188,7 @@ internal sealed partial class Station
     public void GlobalChanged(TopicConfiguration topic, long nowMs)
     {
         // An actor that was loaded for a buffered record may turn out to be a device.
-        if (Context.HasDevices && !IsCounted) return;
+        if ((Context.HasDevices && !IsCounted) || HasOnlyModuleState) return;
         if (TriggerCount > 0) isDirty = true;
         calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], nowMs);
         AdvanceCalls(nowMs);
@@ -211,6 +213,7 @@ internal sealed partial class Station
         calls.TimePassed(this, nowMs);
         spans.TimePassed(this, nowMs);
         ClosePeriods(nowMs);
+        ReviewStates(nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -218,6 +221,7 @@ internal sealed partial class Station
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
         calls.Returned(this, trigger, outcome, releases, nowMs);
+        ReviewStates(nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -234,6 +238,7 @@ internal sealed partial class Station
     public void Expire(long nowMs)
     {
         windows.Expire(nowMs);
+        ReviewStates(nowMs);
         if (intervals.All.Count == 0 || HasStationState) return;
         intervals.Clear();
         isDirty = true;
@@ -255,6 +260,8 @@ internal sealed partial class Station
         foreach (var window in windows.All.All) windows.Empty(this, window.Topic);
         spans.Clear();
         periods.Reset(this);
+        States?.Clear(nowMs);
+        ReviewStates(nowMs);
         return running;
     }
 
@@ -292,7 +299,7 @@ internal sealed partial class Station
         calls.Resume(this, nowMs);
         if (Context.SpanModules.Count > 0) spans.Call(this, nowMs);
         calls.Advance(this, nowMs);
-        if (!IsDeviceOnly) intervals.Start(this, nowMs);
+        if (!IsDeviceOnly && !HasOnlyModuleState) intervals.Start(this, nowMs);
         calls.Start(this, nowMs);
     }
 
@@ -439,6 +446,8 @@ internal sealed partial class Station
         periods.Reset(this);
         intervals.LimitTimers(this, nowMs);
         calls.LimitTimers(this, nowMs);
+        // A buffered record may be about to bring the station's data back, so an overdue retention is left to the timer.
+        if (States is { } states && states.ExpiresMs > nowMs) ReviewStates(nowMs);
     }
 
     private void AdvanceCalls(long nowMs)

@@ -266,7 +266,7 @@ internal struct StationCalls
         try
         {
             if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger.Captured!, nowMs);
-            input = trigger.Captured!.ToModuleInput(station.Id);
+            input = trigger.Captured!.ToModuleInput(station.Id, station.StateOf(module.Name));
         }
         catch (Exception cause)
         {
@@ -400,6 +400,9 @@ internal struct StationCalls
     private void Finish(Station station, ModuleConfiguration module, Trigger trigger, CallOutcome outcome, long nowMs)
     {
         station.Context.Calls.Remove(trigger);
+        // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
+        if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false } && !station.Context.Outcomes.IsTooLarge(outcome.Json))
+            station.SetState(module.Name, outcome.State.Span, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
         if (station.Context.OutputOf(module) is not { } output)
         {

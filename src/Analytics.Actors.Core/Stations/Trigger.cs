@@ -143,7 +143,7 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 
     /// <summary>The input that the module gets.</summary>
     /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
-    public ModuleInput ToModuleInput(string station)
+    public ModuleInput ToModuleInput(string station, ReadOnlyMemory<byte> state = default)
     {
         var (availableCount, fragmentCount) = (0, 0);
         foreach (ref readonly var topic in Topics.AsSpan())
@@ -194,6 +194,6 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
                 FilledPeriods = filled ?? (IReadOnlyList<KeyValuePair<string, int>>)[],
                 Overwritten = owners.FindOverwritten(fragments),
             },
-            owners) { Span = Span };
+            owners) { Span = Span, State = state };
     }
 }
