@@ -21,6 +21,8 @@ internal sealed unsafe class MessageBatch : IDisposable
     private const int TopicCharsMax = 256;
 
     private static readonly byte[] OriginHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.Origin + '\0');
+    private static readonly byte[] WarmHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.Warm + '\0');
+    private static readonly byte[] RecomputedHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.Recomputed + '\0');
     private static readonly byte[] TraceHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.TraceParent + '\0');
     private static readonly byte[] TraceStateHeader = Encoding.UTF8.GetBytes(Core.Outputs.Header.TraceState + '\0');
 
@@ -179,6 +181,9 @@ internal sealed unsafe class MessageBatch : IDisposable
             new ReadOnlySpan<byte>(message->Key, (int)message->KeyLength), message->Key != null,
             hasHeaders ? HeaderOf(headers, OriginHeader) : null, hasHeaders && wantsTraces ? TraceOf(headers) : null);
         if (!hasHeaders) return;
+        var isWarm = Core.Outputs.Header.IsTrue(BytesOf(headers, WarmHeader));
+        var isRecomputed = Core.Outputs.Header.IsTrue(BytesOf(headers, RecomputedHeader));
+        if (isWarm || isRecomputed) run.MarkLast(isWarm, isRecomputed);
         var value = WithSchemaId(headers, ValueSchemaHeader, new ReadOnlySpan<byte>(message->Value, (int)message->ValueLength));
         var key = WithSchemaId(headers, KeySchemaHeader, new ReadOnlySpan<byte>(message->Key, (int)message->KeyLength));
         if (value is not null || key is not null) run.ReplaceLast(value, key);

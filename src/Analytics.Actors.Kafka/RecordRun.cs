@@ -56,6 +56,9 @@ internal sealed class RecordRun
     /// <summary>Gives a record its <see cref="Headers"/>, so that a transform can read them.</summary>
     public void AttachHeaders(int index) => records[index] = records[index] with { Headers = RecordHeader.AsText(Headers![index]) };
 
+    /// <summary>Applies the headers <c>aa-warm</c> and <c>aa-recomputed</c> to the last record.</summary>
+    internal void MarkLast(bool isWarm, bool isRecomputed) => records[^1] = records[^1] with { IsWarm = isWarm, IsRecomputed = isRecomputed };
+
     /// <summary>Replaces the value or the key of the last record; null keeps it.</summary>
     internal void ReplaceLast(byte[]? value, byte[]? key)
     {

@@ -11,6 +11,12 @@ internal static class Header
     /// <summary>The batch that it belongs to.</summary>
     public const string Batch = "aa-batch";
 
+    /// <summary>With the value <c>true</c>, marks history: the record updates windows and calls no module.</summary>
+    public const string Warm = "aa-warm";
+
+    /// <summary>With the value <c>true</c>, marks a past result that was computed again. Nodes skip the record.</summary>
+    public const string Recomputed = "aa-recomputed";
+
     /// <summary>The trace context, as W3C has it. An entry may have those of several records; what is sent has one.</summary>
     public const string TraceParent = "traceparent";
 
@@ -19,6 +25,9 @@ internal static class Header
 
     // W3C lets a system drop a longer state.
     private const int TraceStateLengthMax = 512;
+
+    /// <summary>True if the value of <see cref="Warm"/> or <see cref="Recomputed"/> is <c>true</c>, in any letter case.</summary>
+    public static bool IsTrue(ReadOnlySpan<byte> value) => System.Text.Ascii.EqualsIgnoreCase(value, "true"u8);
 
     /// <summary>Joins both headers into the one string that travels with a record: <c>traceparent;tracestate</c>.</summary>
     public static string? JoinTrace(string? parent, string? state) =>

@@ -16,7 +16,7 @@ internal static class EventMessages
             Topic = record.Topic, Incarnation = record.Incarnation, Partition = record.Partition, Offset = record.Offset,
             TimestampMs = record.TimestampMs, PreviousOffset = record.PreviousOffset, Origin = record.Origin, Global = record.Global,
             Replay = record.Replay, Rules = record.Rules, TraceParent = record.TraceParent ?? "", Reprocessed = record.IsReprocessed,
-            FromDevice = record.IsFromDevice,
+            FromDevice = record.IsFromDevice, Warm = record.IsWarm,
         };
         message.Batches.AddRange(from.Batches.MemoryOf(record.Batches).ToArray());
         foreach (ref readonly var part in from.Events.Of(record.Events))
@@ -64,6 +64,7 @@ internal static class EventMessages
             TimestampMs = message.TimestampMs, PreviousOffset = message.PreviousOffset, Origin = message.Origin, Global = message.Global,
             Replay = message.Replay, Rules = message.Rules, TraceParent = message.TraceParent.Length > 0 ? message.TraceParent : null,
             Events = to.Events.Since(firstPart), Batches = batches, IsReprocessed = message.Reprocessed, IsFromDevice = message.FromDevice,
+            IsWarm = message.Warm,
         });
     }
 }

@@ -31,6 +31,9 @@ internal sealed class RoutedEvents
         /// <summary>A device has forwarded the events to its station.</summary>
         public bool IsFromDevice;
 
+        /// <summary>The record updates windows and calls no module.</summary>
+        public bool IsWarm;
+
         /// <summary>The record's station events, and the batches that it opened for all of its stations.</summary>
         public RowRange Events, Batches;
     }

@@ -18,6 +18,12 @@ internal readonly record struct LogRecord(
     /// <summary>The record's headers with their values as text. Null if it has none, or if no transform of its topic reads headers.</summary>
     public IReadOnlyList<KeyValuePair<string, string?>>? Headers { get; init; }
 
+    /// <summary>The record is history, by its header <c>aa-warm</c> or by its offset. It updates windows and calls no module.</summary>
+    public bool IsWarm { get; init; }
+
+    /// <summary>The record has the header <c>aa-recomputed</c>.</summary>
+    public bool IsRecomputed { get; init; }
+
     /// <summary>The bytes that the log holds. They identify the record after a restart.</summary>
     public ReadOnlyMemory<byte> ValueInLog => Encoded?.InLog ?? Value;
 }

@@ -40,6 +40,7 @@ internal sealed class RecordRouting
 
     private readonly ShardSettings settings;
     private readonly string replayTopic;
+    private readonly RecomputedRecords recomputed;
     private readonly Dictionary<string, Routes> routes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SourceSplitter> splitters = new(StringComparer.Ordinal);
     private readonly Dictionary<(SourceSplitter Source, ulong Readers), TopicBatches> sourceBatches = [];
@@ -55,6 +56,7 @@ internal sealed class RecordRouting
     {
         this.settings = settings;
         replayTopic = settings.ReplayTopic;
+        recomputed = new RecomputedRecords(settings.Pipeline);
         foreach (var topic in settings.Pipeline.Topics.Values.Where(topic => !topic.IsDerived))
             routes[topic.Name] = new Routes(topic, new TopicBatches([topic], settings), FastReaderOf(topic));
         foreach (var (name, source) in settings.Pipeline.Sources) splitters[name] = new SourceSplitter(source, settings.RecordBytesMax);
@@ -105,6 +107,7 @@ internal sealed class RecordRouting
     private void RouteRecord(ref Source source, RoutedRecord into)
     {
         var record = source.Record;
+        if (recomputed.Matches(record)) return;
         if (record.Partition.Topic == replayTopic)
         {
             RouteReplay(ref source, into);
@@ -313,7 +316,7 @@ internal sealed class RecordRouting
         if (split.Events.Count == 0 && split.Rejected.Count == 0) return;
         order.Clear();
         var firstPart = into.Events.Events.Count;
-        var batches = split.Events.Count > 0 ? topic?.Begin(source.Record, source.Incarnation, into) : null;
+        var batches = split.Events.Count > 0 && !source.Record.IsWarm ? topic?.Begin(source.Record, source.Incarnation, into) : null;
 
         // Station events and rejections are both ordered by index. Merging them gives each shard ascending event offsets.
         var rejections = split.Rejected;
@@ -437,6 +440,7 @@ internal sealed class RecordRouting
         Origin = source.Record.Origin ?? "",
         Replay = source.Replay,
         TraceParent = source.Record.TraceParent,
+        IsWarm = source.Record.IsWarm,
     };
 
     /// <summary>A record with the incarnation of its partition. A replay also carries the dead letter that it came from.</summary>

@@ -67,7 +67,10 @@ internal sealed class EventDispatcher(
         if (repeats.IsNew(mark, source.Source, place))
         {
             plainItem[0] = record.Value;
-            var arrived = new StationEvent(source.Source, place, record.TimestampMs, plainItem, default, default, null) { TraceParent = record.TraceParent };
+            var arrived = new StationEvent(source.Source, place, record.TimestampMs, plainItem, default, default, null)
+            {
+                TraceParent = record.TraceParent, IsWarm = record.IsWarm,
+            };
             var times = TimesOf(source.Source, place);
             for (var time = 0; time < times; time++) ApplyToStation(source.Topic, station, arrived, mark, nowMs);
         }
@@ -77,11 +80,13 @@ internal sealed class EventDispatcher(
     }
 
     // The fast path is unavailable if modules batch the topic's records, because each record must announce its stations to the batches.
+    // The records of an output topic must be checked for recomputed results.
     private PlainSource PlainSourceOf(PartitionCursor log)
     {
         var partition = log.Partition;
         var source = new SourcePartition(partition.Topic, log.Incarnation, partition.Partition);
         if (!settings.IsKeyed(partition.Topic) || settings.Pipeline.Sources.ContainsKey(partition.Topic)
+            || topics[partition.Topic].Configuration.OutputOf is not null
             || TopicBatches.ModulesOf(topics[partition.Topic].Configuration, settings.Pipeline).Any())
             return new PlainSource(source, null, null) { AheadMaxMs = 0 };
         var topic = topics[partition.Topic];
@@ -108,7 +113,7 @@ internal sealed class EventDispatcher(
             if (!repeats.IsNewOutput(originMark, new EventOffset(origin.Sequence, part.Index, part.Ordinal))) continue;
             var arrived = new StationEvent(
                 source, place, timeMs, routed.Items.MemoryOf(part.Items), BatchesOf(routed, record, part), routed.ItemIndexes.MemoryOf(part.ItemIndexes),
-                record.Replay) { IsOfKey = part.OfKey, TraceParent = record.TraceParent, IsReprocessed = isReprocessed };
+                record.Replay) { IsOfKey = part.OfKey, TraceParent = record.TraceParent, IsReprocessed = isReprocessed, IsWarm = record.IsWarm };
             var times = part.Rejected is null ? TimesOf(source, place) : 1;
             for (var time = 0; time < times; time++) Apply(record, part, owners[index], arrived, mark, nowMs);
             if (timeMs != record.TimestampMs && part.Rejected is null && (!record.Global || outputs.Shard.Value == 0))
@@ -223,7 +228,7 @@ internal sealed class EventDispatcher(
         globals.Touch(topic.Name);
         outputs.Raise(new GlobalCached(outputs.Shard, topic.Name));
         if (stations.Count > 0) outputs.Raise(new GlobalApplied(outputs.Shard, topic.Name, (int)stations.Count));
-        stations.GlobalChanged(topic, nowMs);
+        stations.GlobalChanged(topic, topic.Triggers && !arrival.IsWarm, nowMs);
     }
 
     // Applies a tombstone, which deletes the topic's data for its key. Tombstones are deduplicated like other events, so a duplicate cannot delete

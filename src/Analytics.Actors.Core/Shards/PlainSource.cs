@@ -35,7 +35,8 @@ internal sealed class PlainSource(SourcePartition source, AppliedTopic? topic, W
     /// <summary>The record under its key is plain. The windows need not look for its members then, until <see cref="End"/>.</summary>
     public bool TryBegin(in LogRecord record)
     {
-        if (item is null || record.Origin is { Length: > 0 } || record.Encoded?.Failure is not null || record.Key is not { } key) return false;
+        if (item is null || record.Origin is { Length: > 0 } || record.IsRecomputed || record.Encoded?.Failure is not null) return false;
+        if (record.Key is not { } key) return false;
         try
         {
             if (!item.TryRead(record.Value, out var id) || !id.SequenceEqual(key.Span)) return false;

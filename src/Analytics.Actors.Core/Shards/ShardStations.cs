@@ -212,12 +212,12 @@ internal sealed class ShardStations
         }
     }
 
-    public void GlobalChanged(TopicConfiguration topic, long nowMs)
+    public void GlobalChanged(TopicConfiguration topic, bool triggers, long nowMs)
     {
         foreach (var station in Residents.Stations.Values)
         {
-            if (!topic.Triggers && station.TriggerCount == 0) continue;
-            station.GlobalChanged(topic, nowMs);
+            if (!triggers && station.TriggerCount == 0) continue;
+            station.GlobalChanged(topic, triggers, nowMs);
             Track(station);
         }
     }

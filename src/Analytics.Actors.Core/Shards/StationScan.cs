@@ -68,7 +68,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
         if (state.Triggers.Count > 0 || state.Waiting.Count > 0) return null;
         var due = state.WakeMs > 0 ? state.WakeMs : long.MaxValue;
         // The row may come from a clock that was ahead: no timer waits longer than its own duration from now.
-        foreach (var interval in state.Intervals)
+        foreach (var interval in state.Intervals.Where(interval => interval.DueMs != Times.DueTimes.Never))
             due = Math.Min(due, Math.Min(interval.DueMs, nowMs + (pipeline.Modules.GetValueOrDefault(interval.Module)?.IntervalMs ?? 0)));
         return state.WakeMs > 0 && spanWaitMs is { } waitMs ? Math.Min(due, nowMs + waitMs) : due;
     }

@@ -52,7 +52,7 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
         for (var index = 0; index < topics.Length; index++)
         {
             var item = arrived.Items.Span[index];
-            var origin = new ItemOrigin(arrived.Source, arrived.Place.Offset, arrived.IndexOf(index), arrived.TimestampMs);
+            var origin = new ItemOrigin(arrived.Source, arrived.Place.Offset, arrived.IndexOf(index), arrived.TimestampMs, arrived.IsWarm);
             var topic = pipeline.FindWindow(topics[index]);
             if (topic is not { Scope: TopicScope.Station }) Reject(topics[index], UnknownTopic, item, origin);
             else if (topic.IsDeviceWindow) Receive(topic, item, origin);
@@ -172,7 +172,7 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
         var place = new EventOffset(origin.Offset, origin.Index, 0);
         return new StationEvent(origin.Source with { Topic = topic }, place, origin.TimestampMs, default, default, default, replay)
         {
-            TraceParent = current.TraceParent, IsReprocessed = isCurrent && current.IsReprocessed,
+            TraceParent = current.TraceParent, IsReprocessed = isCurrent && current.IsReprocessed, IsWarm = origin.IsWarm,
         };
     }
 }

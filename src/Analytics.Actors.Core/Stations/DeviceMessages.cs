@@ -30,7 +30,7 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
             {
                 Topic = origin.Source.Topic, Incarnation = origin.Source.Incarnation, Partition = origin.Source.Partition, Offset = origin.Offset,
                 TimestampMs = origin.TimestampMs, PreviousOffset = -1, Rules = settings.ConfigurationVersion, FromDevice = true,
-                TraceParent = traceParent ?? "", Parts = { new Part { Station = station, Index = origin.Index } },
+                Warm = origin.IsWarm, TraceParent = traceParent ?? "", Parts = { new Part { Station = station, Index = origin.Index } },
             }, ofRecord, 0);
             pending.Add(open.Record);
         }

@@ -50,14 +50,16 @@ internal sealed partial class Station
             var (plan, others) = (window.Context.ExecutionPlan, cause.PlanIn(Context));
             var own = pending.Where(batch => plan.Find(batch.Module) is not null && others.Find(batch.Module) is null).ToArray();
             pending = [.. pending.Except(own)];
-            if (!group.Topic.BatchesByRecord) own = OpenBatches(plan, own, BatchOf(group.Topic, null, group.Event), nowMs);
+            if (!group.Topic.BatchesByRecord && !group.Event.IsWarm) own = OpenBatches(plan, own, BatchOf(group.Topic, null, group.Event), nowMs);
             NoteApplied(window, group.Event, ApplyOrders(window, group.Event, own, nowMs), nowMs);
         }
 
         Trigger(cause, pending, skipReason, nowMs);
         if (groups.IsEmpty) return;
         calls.Advance(this, nowMs);
-        intervals.Start(this, nowMs);
+        var isWarm = true;
+        foreach (ref readonly var group in groups) isWarm &= group.Event.IsWarm;
+        intervals.Start(this, isWarm, nowMs);
         calls.Start(this, nowMs);
     }
 
@@ -76,10 +78,13 @@ internal sealed partial class Station
     {
         var window = WindowOf(group.Topic);
         var sampled = window as SampleWindow;
-        var closedMs = sampled?.ClosedUntilMs;
+        var (closedMs, newestMs) = (sampled?.ClosedUntilMs, sampled?.NewestTimeMs);
         var change = windows.Apply(this, window, group.Event, nowMs);
+        if (change.Changed && sampled is not null) sampled.IsWarm = group.Event.IsWarm && (sampled.IsWarm || sampled.NewestTimeMs != newestMs);
+        var triggers = !group.Event.IsWarm
+            && (sampled is null || (sampled.HasInput && (!group.Topic.TriggersOnPeriod || sampled.ClosedUntilMs != closedMs)));
         if (!change.Changed) skipReason = change.Rejected is [var first, ..] ? $"invalid: {first.Reason}" : window.Context.Times.SkipReason;
-        else if (sampled is null || (sampled.HasInput && (!group.Topic.TriggersOnPeriod || sampled.ClosedUntilMs != closedMs))) cause.Add(window, group.Event);
+        else if (triggers) cause.Add(window, group.Event);
         periods.Note(this, window);
         NoteApplied(window, group.Event, change, nowMs);
     }
@@ -91,7 +96,7 @@ internal sealed partial class Station
         {
             windows.Touch(window);
             ReportWarnings(window, window.Topic.Name);
-            if (window.HasInput) cause.Add(window, null);
+            if (window is { HasInput: true, IsWarm: false }) cause.Add(window, null);
         }
 
         Trigger(cause, [], "", nowMs);

@@ -119,6 +119,7 @@ internal sealed partial class Station
             var first = Math.Min(windows.SilenceDueMs, Math.Min(spans.DueMs, periods.DueMs));
             if (States is { } states) first = Math.Min(first, states.ExpiresMs);
             var due = DueTimes.Earlier(first == DueTimes.Never ? null : first, calls.NextDueMs(!Context.Calls.IsHolding));
+            if (intervals.IsSuspended) return due;
             foreach (ref readonly var interval in intervals.All.All) due = DueTimes.Earlier(due, interval.DueMs);
             return due;
         }
@@ -167,7 +168,7 @@ internal sealed partial class Station
         var change = window is SecondsWindow ofSeconds ? ApplyOrders(ofSeconds, part, part.PendingBatches(), nowMs) : ApplyEntries(window, part, nowMs);
         NoteApplied(window, part, change, nowMs);
         calls.Advance(this, nowMs);
-        intervals.Start(this, nowMs);
+        intervals.Start(this, part.IsWarm, nowMs);
         calls.Start(this, nowMs);
     }
 
@@ -185,12 +186,12 @@ internal sealed partial class Station
     /// <summary>
     /// Handles a change of a global topic. Calls that waited for it may proceed, and checkpoints must persist the inputs captured earlier.
     /// </summary>
-    public void GlobalChanged(TopicConfiguration topic, long nowMs)
+    public void GlobalChanged(TopicConfiguration topic, bool triggers, long nowMs)
     {
         // An actor that was loaded for a buffered record may turn out to be a device.
         if ((Context.HasDevices && !IsCounted) || HasOnlyModuleState) return;
         if (TriggerCount > 0) isDirty = true;
-        calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], nowMs);
+        if (triggers) calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -294,12 +295,13 @@ internal sealed partial class Station
     internal void Resume(long nowMs)
     {
         foreach (var (module, debt) in PendingBatches.Where(owed => owed.Debt.IsHome)) Context.Outcomes.OpenLocalBatch(module, debt, Id, true, nowMs);
+        var isWarm = intervals.IsSuspended;
         intervals.Resume(this);
         LimitTimers(nowMs);
         calls.Resume(this, nowMs);
         if (Context.SpanModules.Count > 0) spans.Call(this, nowMs);
         calls.Advance(this, nowMs);
-        if (!IsDeviceOnly && !HasOnlyModuleState) intervals.Start(this, nowMs);
+        if (!IsDeviceOnly && !HasOnlyModuleState) intervals.Start(this, isWarm, nowMs);
         calls.Start(this, nowMs);
     }
 
@@ -360,6 +362,7 @@ internal sealed partial class Station
     private WindowChange ApplyEntries(TopicWindow window, in StationEvent part, long nowMs)
     {
         var change = windows.Apply(this, window, part, nowMs);
+        if (part.IsWarm) return change;
         if (change.Changed) calls.Begin(this, window.Context.ExecutionPlan, part.PendingBatches(), [], nowMs, null, part.TraceParent);
         else
             ReportNoResult(Context.Outcomes, Id, part, change.Rejected is [var first, ..] ? $"invalid: {first.Reason}" : window.Context.Times.SkipReason,
@@ -375,7 +378,7 @@ internal sealed partial class Station
         var isFault = false;
         try
         {
-            change = window.Add(part.Items.Span, part.TimestampMs, nowMs, !window.Context.ExecutionPlan.IsEmpty);
+            change = window.Add(part.Items.Span, part.TimestampMs, nowMs, !window.Context.ExecutionPlan.IsEmpty, part.IsWarm);
         }
         catch (Exception cause)
         {
@@ -406,6 +409,7 @@ internal sealed partial class Station
 
     private void Deliver(TopicWindow window, ClosedSecond closed, long nowMs)
     {
+        if (closed.IsWarm) return;
         var owed = seconds.Take(window.Topic.Name, closed.Second);
         isDirty |= owed is not null;
         var wave = window.Context.ExecutionPlan;

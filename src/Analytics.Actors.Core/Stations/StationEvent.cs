@@ -21,6 +21,9 @@ internal readonly record struct StationEvent(
     /// <summary>The record is read again after an operator set the position back.</summary>
     public bool IsReprocessed { get; init; }
 
+    /// <summary>The record is history. It updates windows and calls no module, neither now nor through a timer.</summary>
+    public bool IsWarm { get; init; }
+
     /// <summary>Returns the index in the record of an item of this event.</summary>
     public int IndexOf(int item) => ItemIndexes.Length > 0 ? ItemIndexes.Span[item] : Place.Index + item;
 

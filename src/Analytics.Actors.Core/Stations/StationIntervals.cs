@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
@@ -13,18 +14,26 @@ internal struct StationIntervals
 
     public readonly NamedItems<Interval> All => intervals;
 
+    /// <summary>
+    /// True if the station has received only warm records. Its timers exist but are never due, so that loading the station does not start them.
+    /// </summary>
+    public readonly bool IsSuspended => intervals.Count > 0 && intervals.First.DueMs == DueTimes.Never;
+
     public void Restore(Interval interval) => intervals.Set(interval);
 
     public void Clear() => intervals.Clear();
 
-    public void Start(Station station, long nowMs)
+    /// <summary>Starts the timers that the station lacks. The first live record starts the suspended timers.</summary>
+    public void Start(Station station, bool isWarm, long nowMs)
     {
+        if (IsSuspended && !isWarm) intervals.Clear();
         // All of them start with the first part, and a recovery drops those that are no more: as many are the same ones.
         if (intervals.Count == station.Context.IntervalModules.Count) return;
+        var suspends = isWarm && (intervals.Count == 0 || IsSuspended);
         foreach (var module in station.Context.IntervalModules)
         {
             if (intervals.ContainsKey(module.Name)) continue;
-            intervals.Set(new Interval(module.Name, nowMs + module.IntervalMs!.Value));
+            intervals.Set(new Interval(module.Name, suspends ? DueTimes.Never : nowMs + module.IntervalMs!.Value));
             station.CoreIsDirty = true;
         }
     }
@@ -50,7 +59,7 @@ internal struct StationIntervals
         foreach (var (name, dueMs) in intervals.All)
         {
             var latestMs = nowMs + station.Context.Modules[name].IntervalMs!.Value;
-            if (dueMs <= latestMs) continue;
+            if (dueMs <= latestMs || dueMs == DueTimes.Never) continue;
             intervals.Set(new Interval(name, latestMs));
             station.CoreIsDirty = true;
         }

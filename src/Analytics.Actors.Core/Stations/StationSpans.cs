@@ -31,6 +31,7 @@ internal struct StationSpans()
             var context = window.Context;
             // What has been read of a plain record is there for the span too.
             (context.FastReader, context.SpanEntries.FastReader) = (source.FastReader, source.FastReader);
+            window.ReceivesWarm = part.IsWarm;
             var change = station.Apply(window, part, nowMs);
             (context.FastReader, context.SpanEntries.FastReader) = (null, null);
             station.Reject(part, change.Rejected, nowMs);
@@ -117,6 +118,8 @@ internal struct StationSpans()
 
     private static void CallFor(Station station, SpanModule called, long startMs, long endMs, long nowMs)
     {
+        var isLive = false;
+        foreach (var (_, name) in called.Topics) isLive |= station.FindWindow(name) is SpanWindow window && window.HasLiveEntries(startMs);
         var pinned = new CapturedTopic[called.Topics.Count];
         var revision = 0;
         for (var index = 0; index < pinned.Length; index++)
@@ -125,13 +128,14 @@ internal struct StationSpans()
             TopicWindow? entries = null;
             if (station.FindWindow(name) is SpanWindow window)
             {
-                if (window.Take(startMs, endMs, nowMs) is { } taken) (entries, revision) = (taken.Entries, Math.Max(revision, taken.Revision));
+                if (window.Take(startMs, endMs, nowMs, isLive) is { } taken)
+                    (entries, revision) = (taken.Entries, Math.Max(revision, taken.Revision));
                 station.Touch(window);
             }
 
-            pinned[index] = Inputs.Pin(topic, entries, nowMs);
+            if (isLive) pinned[index] = Inputs.Pin(topic, entries, nowMs);
         }
 
-        station.Begin(station.Context.PlanOf(called.Module), pinned, nowMs, new EventSpan(startMs, endMs, revision));
+        if (isLive) station.Begin(station.Context.PlanOf(called.Module), pinned, nowMs, new EventSpan(startMs, endMs, revision));
     }
 }

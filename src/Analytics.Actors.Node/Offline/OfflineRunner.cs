@@ -52,7 +52,7 @@ internal sealed class OfflineRunner
         TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null, ReadOnlyMemory<byte>? key = null,
         IReadOnlyList<RecordHeader>? headers = null)
     {
-        var record = new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null);
+        var record = RecordHeader.Mark(new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers);
         if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true })
             record = record with { Headers = RecordHeader.AsText(headers ?? []) };
         observer.OnRecord(record);

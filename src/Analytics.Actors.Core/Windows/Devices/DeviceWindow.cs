@@ -7,15 +7,15 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Windows.Devices;
 
 /// <summary>Identifies the record that an item of a device came from.</summary>
-internal readonly record struct ItemOrigin(SourcePartition Source, long Offset, int Index, long TimestampMs)
+internal readonly record struct ItemOrigin(SourcePartition Source, long Offset, int Index, long TimestampMs, bool IsWarm = false)
 {
     public static ItemOrigin Of(HeldItem held) =>
-        new(new SourcePartition(held.Source, held.Incarnation, held.Partition), held.Offset, held.Index, held.TimestampMs);
+        new(new SourcePartition(held.Source, held.Incarnation, held.Partition), held.Offset, held.Index, held.TimestampMs, held.Warm);
 
     public HeldItem Hold(string topic, ReadOnlySpan<byte> item, long nowMs) => new()
     {
         Topic = topic, Item = ByteString.CopyFrom(item), Source = Source.Topic, Incarnation = Source.Incarnation, Partition = Source.Partition,
-        Offset = Offset, Index = Index, TimestampMs = TimestampMs, HeldMs = nowMs,
+        Offset = Offset, Index = Index, TimestampMs = TimestampMs, HeldMs = nowMs, Warm = IsWarm,
     };
 }
 

@@ -9,7 +9,8 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// <summary>A second of event time that has closed. Its charging orders are delivered exactly once.</summary>
 /// <param name="Second">The second in Unix time.</param>
 /// <param name="Fragment">The orders, or null if the caller did not request them.</param>
-internal readonly record struct ClosedSecond(long Second, InputFragment? Fragment);
+/// <param name="IsWarm">True if all orders are from warm records, so that no module is called.</param>
+internal readonly record struct ClosedSecond(long Second, InputFragment? Fragment, bool IsWarm = false);
 
 /// <summary>The result of adding a station event to a <see cref="SecondsWindow"/>.</summary>
 /// <param name="Closed">The seconds that closed, in closing order.</param>
@@ -66,8 +67,9 @@ internal sealed class SecondsWindow : TopicWindow
     /// <param name="recordTimeMs">The record's timestamp, ms since 1970 UTC: the event time of items without their own.</param>
     /// <param name="nowMs">Now, ms since 1970 UTC; an event time in the future counts as now, or it would hold up all others.</param>
     /// <param name="delivers">Somebody wants the orders of the seconds that close.</param>
+    /// <param name="isWarm">The items are from a warm record.</param>
     [SkipLocalsInit]
-    public SecondsChange Add(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs, bool delivers = true)
+    public SecondsChange Add(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs, bool delivers = true, bool isWarm = false)
     {
         List<RejectedItem>? rejected = null;
         Context.Times.Begin(recordTimeMs, nowMs);
@@ -108,9 +110,16 @@ internal sealed class SecondsWindow : TopicWindow
             while (to < items.Length && SecondOf(times[order is null ? to : order[to]]) == number) to++;
             if (number != SecondOf(None))
             {
-                var run = new ItemGroup(items, times, order is null ? default : order.AsSpan(from, to - from), from, to);
+                var run = new ItemGroup(items, times, order is null ? default : order.AsSpan(from, to - from), from, to) { IsWarm = isWarm };
                 var isLate = number <= lastDelivered;
-                if (isLate) late += to - from;
+                if (isLate && !isWarm) late += to - from;
+                // A late order joins the next second. History must not reach a module that way, as if it were a new order.
+                if (isLate && isWarm)
+                {
+                    from = to;
+                    continue;
+                }
+
                 var second = AddSecond(number, isLate, run, delivers, ref closings);
                 // Seconds come in ascending order; only late ones, which are first, join another than their own.
                 if (joined.Count == 0 || (joined[0] != second && joined[^1] != second)) joined.Add(second);
@@ -221,8 +230,8 @@ internal sealed class SecondsWindow : TopicWindow
         closed.Orders.Release(Context.Pool);
         (closed, delivered) = (second, null);
         lastDelivered = second.Number;
-        if (delivers) delivered = new OrdersFragment(Context.FieldNames, closed.Orders.Share());
-        closings.Add(new ClosedSecond(second.Number, delivered));
+        if (delivers && !second.IsWarm) delivered = new OrdersFragment(Context.FieldNames, closed.Orders.Share());
+        closings.Add(new ClosedSecond(second.Number, delivered, second.IsWarm));
     }
 
     /// <summary>The items' places by second, and within one as they arrived; null where they are in that order.</summary>
@@ -251,6 +260,7 @@ internal sealed class SecondsWindow : TopicWindow
     private static void Save(int field, in Second second, StateWriter state)
     {
         var mark = state.Length;
+        state.Number(SecondState.WarmFieldNumber, second.IsWarm ? 1 : 0);
         state.Raw(second.Orders.Bytes.Span);
         state.Number(SecondState.NewestTimeMsFieldNumber, second.NewestTimeMs);
         state.Number(SecondState.SecondFieldNumber, second.Number);
@@ -260,7 +270,7 @@ internal sealed class SecondsWindow : TopicWindow
     private Second Restore(SecondState? state)
     {
         if (state is null) return default;
-        var second = new Second(state.Second);
+        var second = new Second(state.Second) { IsWarm = state.Warm };
         foreach (var item in state.Items) second.Add(item.Span, state.NewestTimeMs, Context.Pool);
         return second;
     }
@@ -274,6 +284,8 @@ internal sealed class SecondsWindow : TopicWindow
         private readonly ReadOnlySpan<int> order = order;
 
         public int Count => to - from;
+
+        public bool IsWarm { get; init; }
 
         public ReadOnlySpan<byte> Item(int index) => items[Place(index)].Span;
 
@@ -292,6 +304,9 @@ internal sealed class SecondsWindow : TopicWindow
         public long Number { get; } = number;
         public long NewestTimeMs { get; private set; } = long.MinValue;
 
+        /// <summary>True if all orders are from warm records.</summary>
+        public bool IsWarm { get; set; }
+
         public readonly bool IsEmpty => Orders.Count == 0;
 
         public readonly long Size
@@ -306,6 +321,7 @@ internal sealed class SecondsWindow : TopicWindow
 
         public void Add(in ItemGroup run, ItemPool pool)
         {
+            IsWarm = run.IsWarm && (IsEmpty || IsWarm);
             for (var index = 0; index < run.Count; index++) Add(run.Item(index), run.TimeMs(index), pool);
         }
 

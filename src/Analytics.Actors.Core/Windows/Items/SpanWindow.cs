@@ -46,6 +46,9 @@ internal sealed class SpanWindow : TopicWindow
     /// <summary>Looks up the station's window for another topic of the same module. The function returns null if there is none.</summary>
     public Func<string, TopicWindow?>? FindSibling { get; set; }
 
+    /// <summary>True if the items of the next <see cref="Apply(ReadOnlySpan{ReadOnlyMemory{byte}}, long, long)"/> are from a warm record.</summary>
+    public bool ReceivesWarm { get; set; }
+
     public override bool IsEmpty => newestMs == long.MinValue;
 
     public override long? NewestTimeMs => IsEmpty ? null : newestMs;
@@ -72,12 +75,15 @@ internal sealed class SpanWindow : TopicWindow
     /// <summary>Excludes a period in which no records could arrive from the station's idle time.</summary>
     public void AddPause(long ms) => arrivedMs += ms;
 
-    /// <summary>The module is called for a span: returns its entries, with the number of the call; null where it has none here.</summary>
-    public (TopicWindow Entries, int Revision)? Take(long startMs, long endMs, long nowMs)
+    /// <summary>True if the span has an entry that is not from a warm record. The module is called only for such spans.</summary>
+    public bool HasLiveEntries(long startMs) => Find(startMs) is { IsWarm: false } span && span.StartMs == startMs;
+
+    /// <summary>Closes a span. Returns its entries and the number of the call, or null if the span has no entries in this topic.</summary>
+    public (TopicWindow Entries, int Revision)? Take(long startMs, long endMs, long nowMs, bool isCalled = true)
     {
         closedUntilMs = Math.Max(closedUntilMs, endMs);
         if (Find(startMs) is not { } span || span.StartMs != startMs) return null;
-        (span.ClosedMs, span.CorrectionDueMs, span.Revision) = (span.ClosedMs ?? nowMs, null, span.Revision + 1);
+        (span.ClosedMs, span.CorrectionDueMs, span.Revision) = (span.ClosedMs ?? nowMs, null, span.Revision + (isCalled ? 1 : 0));
         if (Configuration.CorrectionMs is null) Evict(span);
         FindNext();
         MarkChanged();
@@ -122,7 +128,7 @@ internal sealed class SpanWindow : TopicWindow
         span ??= Open(timeMs);
         if (span is null)
         {
-            reason = TooLate(timeMs);
+            if (!ReceivesWarm) reason = TooLate(timeMs);
             return false;
         }
 
@@ -130,7 +136,9 @@ internal sealed class SpanWindow : TopicWindow
         (times.Clock, times.ResolvedMs) = (Context.Times.Clock, timeMs);
         try
         {
-            if (!span.Entries.Apply(item, recordTimeMs, nowMs).Changed) return false;
+            // History corrects no result. The topic's own window has the entry.
+            if ((ReceivesWarm && span.ClosedMs is not null) || !span.Entries.Apply(item, recordTimeMs, nowMs).Changed) return false;
+            span.IsWarm = ReceivesWarm && (isNew || span.IsWarm);
             isNew = false;
         }
         finally
@@ -171,6 +179,7 @@ internal sealed class SpanWindow : TopicWindow
         for (var index = spans.Count - 1; index >= 0; index--)
         {
             var (mark, span) = (state.Length, spans[index]);
+            state.Number(SpanState.WarmFieldNumber, span.IsWarm ? 1 : 0);
             state.Number(SpanState.EndMsFieldNumber, span.EndMs);
             state.Bytes(SpanState.WindowFieldNumber, saved[index]);
             state.Number(SpanState.RevisionFieldNumber, span.Revision);
@@ -198,6 +207,7 @@ internal sealed class SpanWindow : TopicWindow
             var span = Add(saved.StartMs, saved.EndMs > 0 ? saved.EndMs : EndOf(saved.StartMs), saved.Window.Span);
             (span.ClosedMs, span.CorrectionDueMs, span.Revision) =
                 (saved.OverMs > 0 ? saved.OverMs : null, saved.CorrectionDueMs > 0 ? saved.CorrectionDueMs : null, saved.Revision);
+            span.IsWarm = saved.Warm;
         }
 
         FindNext();
@@ -310,5 +320,8 @@ internal sealed class SpanWindow : TopicWindow
 
         /// <summary>Calls so far.</summary>
         public int Revision { get; set; }
+
+        /// <summary>True if all entries are from warm records.</summary>
+        public bool IsWarm { get; set; }
     }
 }

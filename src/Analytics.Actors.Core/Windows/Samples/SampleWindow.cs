@@ -50,6 +50,9 @@ internal sealed class SampleWindow : TopicWindow
     /// <summary>The end of the newest closed period.</summary>
     public long ClosedUntilMs => closedUntilMs;
 
+    /// <summary>True if the newest sample is from a warm record and no live sample has arrived since. The idle timer then calls no module.</summary>
+    public bool IsWarm { get; set; }
+
     private SampleLayout Layout => Context.Samples.Buffers.Layout;
 
     // A key takes far more memory than its cells, and inserting it takes linear time, so a short window must not allow millions of keys.
@@ -134,6 +137,7 @@ internal sealed class SampleWindow : TopicWindow
     {
         (newestMs, arrivedMs, oldestMs, reported) = (state.NewestMs, state.ArrivedMs, state.NewestMs + state.OldestMs, [.. state.Reported]);
         (closedUntilMs, isCorrected, intervalSeconds) = (periods.Floor(state.NewestMs + state.ClosedUntilMs), state.Corrected, state.IntervalSeconds);
+        IsWarm = state.Warm;
         if ((state.Snapshot ?? (extraRow?.Invoke(ExtraRowCount) is { } row ? SampleSnapshot.Parser.ParseFrom(row) : null)) is not { } snapshot) return;
         var levels = Enumerable.Range(0, SampleJournal.LevelCount).Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
         samples.Restore(snapshot, levels, journal, periods);
@@ -280,6 +284,7 @@ internal sealed class SampleWindow : TopicWindow
         {
             NewestMs = newestMs, ArrivedMs = arrivedMs, ClosedUntilMs = closedUntilMs - newestMs, OldestMs = oldestMs - newestMs, Reported = { reported },
             Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected, IntervalSeconds = intervalSeconds,
+            Warm = IsWarm,
         },
     }.ToByteArray();
 }
