@@ -50,11 +50,12 @@ internal sealed class OfflineRunner
     /// <param name="value">Null for a tombstone.</param>
     public void Record(
         TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null, ReadOnlyMemory<byte>? key = null,
-        IReadOnlyList<RecordHeader>? headers = null)
+        IReadOnlyList<RecordHeader>? headers = null, EncodedValue? encoded = null)
     {
         var record = RecordHeader.Mark(new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers);
         if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true })
             record = record with { Headers = RecordHeader.AsText(headers ?? []) };
+        if (encoded is not null) record = record with { Encoded = encoded };
         observer.OnRecord(record);
         Route(record);
         Drain();
@@ -152,7 +153,8 @@ internal sealed class OfflineRunner
     private void Send(SendOutputs send, OutboxEntry entry)
     {
         work.Enqueue(() => Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence)));
-        if (pipeline.SourceTopics.Any(topic => topic.Name == entry.Destination.Topic))
+        // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
+        if (pipeline.SourceTopics.Any(topic => topic.Name == entry.Destination.Topic && !pipeline.IsLocalOutput(topic.Name)))
         {
             var origin = Header.OriginOf(entry);
             work.Enqueue(() => Route(new LogRecord(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: origin)));

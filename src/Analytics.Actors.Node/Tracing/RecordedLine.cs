@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
@@ -39,6 +40,12 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     /// <summary>The raw Kafka timestamp, which may not be a valid time.</summary>
     public long? TimestampMs { get; init; }
 
+    /// <summary>The virtual time at which the record is applied, in Unix milliseconds. If null, the timestamp sets that time.</summary>
+    public long? ClockMs { get; init; }
+
+    /// <summary>Set if the value was in the format of a schema registry.</summary>
+    public EncodedValue? Encoded { get; init; }
+
     /// <summary>A relative timestamp: the number of milliseconds before the time at which the record is sent.</summary>
     public long? AgoMs { get; init; }
 
@@ -66,7 +73,7 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
         else
         {
             runner.Record(new TopicPartition(Topic!, Partition!.Value), Offset!.Value, TimestampMs!.Value,
-                Value is null ? default(ReadOnlyMemory<byte>?) : Value, Origin, Key is null ? default(ReadOnlyMemory<byte>?) : Key, Headers);
+                Value is null ? default(ReadOnlyMemory<byte>?) : Value, Origin, Key is null ? default(ReadOnlyMemory<byte>?) : Key, Headers, Encoded);
         }
     }
 }

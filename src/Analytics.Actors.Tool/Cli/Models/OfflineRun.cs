@@ -29,7 +29,7 @@ internal static class OfflineRun
             foreach (var line in history.Lines)
             {
                 cancellation.ThrowIfCancellationRequested();
-                var timeMs = line.TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None;
+                var timeMs = line.ClockMs ?? (line.TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None);
                 runner ??= new OfflineRunner(history.Pipeline, summary.Watch(new GuardedObserver(observer, cancellation)), Math.Max(0, timeMs));
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
