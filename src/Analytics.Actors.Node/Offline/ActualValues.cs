@@ -21,7 +21,15 @@ internal sealed class ActualValues<T>(int horizon, Action<string, T, double[]> c
     {
         var actual = new double[horizon];
         Array.Fill(actual, double.NaN);
-        Of(station).Pending.Enqueue(new PendingForecast(forecast, basis.NewestMs, actual));
+        var forecasts = Of(station);
+        // A call that was queued or retried can begin after some of its periods have become final.
+        if (forecasts.Latest is { } latest)
+        {
+            for (var lead = 1; lead <= horizon && basis.NewestMs + lead * basis.PeriodMs < latest.NewestMs; lead++)
+                actual[lead - 1] = latest.At(basis.NewestMs + lead * basis.PeriodMs);
+        }
+
+        forecasts.Pending.Enqueue(new PendingForecast(forecast, basis.NewestMs, actual));
     }
 
     /// <summary>Takes the actual values from the station's current window. Call it after each change of that window.</summary>
@@ -37,6 +45,8 @@ internal sealed class ActualValues<T>(int horizon, Action<string, T, double[]> c
                 Record(forecasts, periodMs, current);
         }
 
+        // The window moves back if it was cleared, for example after a row with a wrong date. Its forecasts would block all later ones.
+        if (current.NewestMs < forecasts.Latest?.NewestMs) CompleteAll(station, forecasts);
         forecasts.Latest = current;
         while (forecasts.Pending.TryPeek(out var oldest) && oldest.OriginMs + horizon * current.PeriodMs < current.NewestMs)
             completed(station, forecasts.Pending.Dequeue().Forecast, oldest.Actual);
@@ -45,11 +55,13 @@ internal sealed class ActualValues<T>(int horizon, Action<string, T, double[]> c
     /// <summary>Completes all remaining forecasts, because the records have ended.</summary>
     public void Finish()
     {
-        foreach (var (station, forecasts) in stations)
-        {
-            if (forecasts.Latest is { } latest) Record(forecasts, latest.NewestMs, latest);
-            while (forecasts.Pending.TryDequeue(out var pending)) completed(station, pending.Forecast, pending.Actual);
-        }
+        foreach (var (station, forecasts) in stations) CompleteAll(station, forecasts);
+    }
+
+    private void CompleteAll(string station, StationForecasts forecasts)
+    {
+        if (forecasts.Latest is { } latest) Record(forecasts, latest.NewestMs, latest);
+        while (forecasts.Pending.TryDequeue(out var pending)) completed(station, pending.Forecast, pending.Actual);
     }
 
     private void Record(StationForecasts forecasts, long periodMs, MeasuredSeries series)

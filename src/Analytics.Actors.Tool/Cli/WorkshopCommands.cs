@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Cli.Evaluation;
 using Analytics.Actors.Tool.Demo.Fleet;
 
 namespace Analytics.Actors.Tool.Cli;
@@ -15,7 +16,7 @@ internal sealed record WorkshopCommands(IReadOnlyList<Command> Commands, Func<st
     public static WorkshopCommands Absent => new(
         [
             Stub("bench", "Run benchmarks on this machine."),
-            Stub("evaluate", "Measure the accuracy of the shipped modules' forecasts and plans."),
+            new EvaluateCommand((_, _, _) => throw Missing("evaluate")).Command(),
             Stub("replay", "Send real data to Kafka at a chosen speed."),
         ],
         (_, _, _) => throw Missing("demo --data"));

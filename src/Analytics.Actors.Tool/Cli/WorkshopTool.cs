@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 
 namespace Analytics.Actors.Tool.Cli;
 
-/// <summary>Finds the installed workshop tool and forwards the commands <c>bench</c>, <c>evaluate</c>, <c>replay</c> and <c>demo --data</c> to it.</summary>
+/// <summary>Finds the installed workshop tool and forwards <c>bench</c>, <c>replay</c>, <c>evaluate --data</c> and <c>demo --data</c> to it.</summary>
 internal static partial class WorkshopTool
 {
     private const string Package = "Analytics.Actors.Workshop", Program = "analytics-workshop";
@@ -41,8 +41,8 @@ internal static partial class WorkshopTool
         return process.ExitCode;
     }
 
-    internal static bool IsNeeded(string[] arguments) => arguments is ["bench" or "evaluate" or "replay", ..]
-        || (arguments is ["demo", ..] && arguments.Any(argument => argument.Split('=', ':')[0] == "--data"));
+    internal static bool IsNeeded(string[] arguments) => arguments is ["bench" or "replay", ..]
+        || (arguments is ["demo" or "evaluate", ..] && arguments.Any(argument => argument.Split('=', ':')[0] == "--data"));
 
     private static string? Find()
     {

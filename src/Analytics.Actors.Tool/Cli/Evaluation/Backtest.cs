@@ -1,0 +1,136 @@
+using System.Text.Json;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Node.Offline;
+
+namespace Analytics.Actors.Tool.Cli.Evaluation;
+
+/// <summary>The settings of a backtest.</summary>
+/// <param name="Modules">The modules to score. Each of them declares <c>forecast</c>.</param>
+internal sealed record BacktestOptions(IReadOnlyList<string> Modules)
+{
+    /// <summary>Calls before this Unix time in milliseconds run, but are not scored.</summary>
+    public long FromMs { get; init; } = long.MinValue;
+
+    /// <summary>If set, a module is called for only one origin per station in each interval of this length.</summary>
+    public long? EveryMs { get; init; }
+
+    public bool KeepsSamples { get; init; }
+}
+
+/// <summary>Runs the module calls of an offline run, and decides which of their forecasts are scored.</summary>
+internal sealed class Backtest : IOfflineObserver
+{
+    private readonly IReadOnlyDictionary<string, IModule> code;
+    private readonly BacktestOptions options;
+    private readonly List<SeriesScorer> scorers = [];
+    private readonly Dictionary<string, (ModuleEvaluation Evaluation, SeriesScorer Scorer, int Index)> targets = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Module, string Station), long> chosenOrigins = [];
+
+    public Backtest(PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options)
+    {
+        (this.code, this.options) = (code, options);
+        List<ModuleConfiguration> modules = [.. options.Modules.Select(name => pipeline.Modules[name])];
+        Modules = [.. modules.Select(module =>
+        {
+            var (forecast, periodMs) = (module.Forecast!, pipeline.Topics[module.Forecast!.Topic].PeriodMs!.Value);
+            var isCompared = modules.Count(other => (other.Forecast!.Topic, other.Forecast.Of) == (forecast.Topic, forecast.Of)) > 1;
+            return new ModuleEvaluation(module, periodMs)
+            {
+                Common = isCompared ? new ScoreBreakdown(forecast.Horizon, periodMs) : null,
+                Samples = options.KeepsSamples ? new ForecastSamples(forecast.Horizon) : null,
+            };
+        })];
+        foreach (var group in ModuleEvaluation.BySeries(Modules))
+        {
+            scorers.Add(new SeriesScorer(group));
+            foreach (var (index, module) in group.Index()) targets.Add(module.Name, (module, scorers[^1], index));
+        }
+    }
+
+    /// <summary>The results, which are complete after <see cref="Finish"/>.</summary>
+    public IReadOnlyList<ModuleEvaluation> Modules { get; }
+
+    /// <summary>The number of origins that wait for actual values.</summary>
+    public int OpenCount => scorers.Sum(scorer => scorer.OpenCount);
+
+    /// <summary>Scores the remaining forecasts, because the records have ended.</summary>
+    public void Finish() => scorers.ForEach(scorer => scorer.Finish());
+
+    public void OnEvent(OfflineRunner runner, ShardEvent happened)
+    {
+        if (happened is EventApplied applied) Observe(runner, applied.Shard, applied.Station);
+        else if (happened is OutputStored stored) Observe(runner, stored.Shard, stored.Station);
+        else if (happened is TimerFired { Kind: "period" } closed) Observe(runner, closed.Shard, closed.Entity);
+    }
+
+    public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
+    {
+        if (!targets.TryGetValue(call.Module.Name, out var target)) return OfflineModules.Run(code, call);
+        var (module, station) = (target.Evaluation, call.Input.Station);
+        // Items that a device forwards change the station's window without an event of that station.
+        Observe(runner, call.Id.Shard, station);
+        var basis = ForecastValues.Basis(call.Input, module.Forecast);
+        if (basis is not null && !IsChosen(module.Name, station, basis))
+        {
+            module[CallFate.Skipped]++;
+            return new CallOutcome(CallOutcomeKind.Nothing, default, "skipped by --every");
+        }
+
+        // Calls that are not scored run too, because the module's state and its dependent modules must be as in production.
+        var outcome = OfflineModules.Run(code, call);
+        var isRetried = outcome.Kind == CallOutcomeKind.Error && call.Id.Attempt <= call.Module.Retries;
+        if (isRetried) return outcome;
+        if (runner.NowMs < options.FromMs) module[CallFate.BeforeRange]++;
+        else if (basis is null) module[CallFate.NoInput]++;
+        else if (!target.Scorer.IsWindowFull(station, basis)) module[CallFate.WindowNotFull]++;
+        else if (ReadValues(module, station, outcome) is { } values) target.Scorer.Add(target.Index, station, basis, values);
+        return outcome;
+    }
+
+    // Counts the call and returns null if the outcome has no forecast.
+    private static double[]? ReadValues(ModuleEvaluation module, string station, CallOutcome outcome)
+    {
+        switch (outcome.Kind)
+        {
+            case CallOutcomeKind.Result when ForecastValues.Read(outcome.Json.Span, module.Forecast) is { } values:
+                return values;
+            case CallOutcomeKind.Result:
+                module[CallFate.NoValues]++;
+                module.FieldsWithoutValues ??= FieldNames(outcome.Json);
+                return null;
+            case CallOutcomeKind.Nothing:
+                module[CallFate.NoResult]++;
+                return null;
+            default:
+                module[CallFate.Failed]++;
+                module.FirstFailure ??= $"station {station}: {outcome.Reason}";
+                return null;
+        }
+    }
+
+    private static List<string> FieldNames(ReadOnlyMemory<byte> result)
+    {
+        using var document = JsonDocument.Parse(result);
+        return [.. document.RootElement.EnumerateObject().Select(field => field.Name)];
+    }
+
+    // The intervals are fixed on the grid's axis, so that all modules and stations forecast from the same origins.
+    private bool IsChosen(string module, string station, MeasuredSeries basis)
+    {
+        if (options.EveryMs is not { } everyMs) return true;
+        if (chosenOrigins.TryGetValue((module, station), out var chosenMs) && chosenMs / everyMs == basis.NewestMs / everyMs) return chosenMs == basis.NewestMs;
+        chosenOrigins[(module, station)] = basis.NewestMs;
+        return true;
+    }
+
+    private void Observe(OfflineRunner runner, ShardId shard, string station)
+    {
+        foreach (var scorer in scorers)
+            if (runner.Measured(shard, station, scorer.Series) is { } current) scorer.Observe(station, current);
+    }
+}
