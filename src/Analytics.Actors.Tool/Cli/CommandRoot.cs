@@ -104,7 +104,7 @@ internal static class CommandRoot
             ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",
             ([new ModuleCommands(desk).Command()], "Create, try, list and reload modules."),
-            ([FromWorkshop("evaluate")], "Measure the accuracy of the shipped modules."));
+            ([FromWorkshop("evaluate")], "Backtest forecast modules on past records."));
         root.AddSection("inspect",
             ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),
             ([new StationCommands(desk).Stations(), new StationCommands(desk).Station()], "List stations; inspect, diagnose or pause one."),
