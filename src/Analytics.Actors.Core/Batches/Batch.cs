@@ -88,6 +88,12 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>An outcome that the next upload reports comes from a record that was read again after its position was set back.</summary>
     public bool IsReprocessed { get; private set; }
 
+    /// <summary>The timestamp of the batch's record in ms, or 0 if it is unknown. For a window, it is that of the newest record with an outcome.</summary>
+    public long RecordMs { get; private set; }
+
+    /// <summary>The highest pipeline version in which a call ran whose result or error the next upload reports; null if none is known.</summary>
+    public long? PipelineVersion { get; private set; }
+
     /// <summary>When the buffered late outcomes are uploaded, in ms; 0 if there are none.</summary>
     public long RevisionDueMs { get; private set; }
 
@@ -168,8 +174,11 @@ internal sealed class Batch(PendingBatch opening, string module)
             member.Reason = answer.Reason;
             member.IsUploaded = false;
             member.IsKept = answer.Kept;
+            member.Version = answer.Version;
+            if (answer.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, answer.PipelineVersion);
         }
 
+        RecordMs = Math.Max(RecordMs, answer.RecordMs);
         traces.Add(answer.TraceParent);
         IsReprocessed |= answer.Reprocessed;
         PlanRevision(member, nowMs);
@@ -216,11 +225,11 @@ internal sealed class Batch(PendingBatch opening, string module)
         if (results.Count == 0 && (Revision == 0 || failed.Count == 0)) return 0;
         Revision++;
         var value = UploadWriter.Batch(
-            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, nowMs, IsReprocessed);
+            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs, IsReprocessed);
         if (outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces) is { } origin && returned is not null)
             outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
-        (traces, IsReprocessed) = (default, false);
+        (traces, IsReprocessed, PipelineVersion) = (default, false, null);
         DropUploaded();
         return results.Count;
     }
@@ -266,6 +275,7 @@ internal sealed class Batch(PendingBatch opening, string module)
             Count(member, 0, (saved.Answered == 0 ? 1 : saved.Answered) - member.Reported);
             (member.Outcome, member.Result, member.Reason, member.IsUploaded, member.IsKept) =
                 ((Outcome)saved.Outcome, saved.Result, saved.Reason, saved.Told, saved.Kept);
+            member.Version = saved.HasVersion ? saved.Version : state.Version;
         }
 
         if (state.ManifestSeen) Begin(state.OpenedMs, state.DeadlineMs);
@@ -283,6 +293,20 @@ internal sealed class Batch(PendingBatch opening, string module)
         Revision = state.Revision;
         RevisionDueMs = state.RevisionDueMs;
         IsReprocessed = state.Reprocessed;
+        RecordMs = state.RecordMs;
+        PipelineVersion = state.HasPipelineVersion ? state.PipelineVersion : null;
+    }
+
+    private Provenance NextProvenance()
+    {
+        string? version = null;
+        List<KeyValuePair<string, string>>? others = null;
+        foreach (var member in expected)
+        {
+            if (member.HasResult && member.Version != (version ??= member.Version)) (others ??= []).Add(KeyValuePair.Create(member.Station, member.Version));
+        }
+
+        return new Provenance(version, PipelineVersion, RecordMs) { OtherVersions = others };
     }
 
     private void DeleteTail(List<EntityState> rows)
@@ -368,6 +392,12 @@ internal sealed class BatchMember(string station)
     public Outcome Outcome { get; internal set; }
     public ByteString Result { get; internal set; } = ByteString.Empty;
     public string Reason { get; internal set; } = "";
+
+    /// <summary>The version of the module that computed <see cref="Result"/>; empty if it is unknown.</summary>
+    public string Version { get; internal set; } = "";
+
+    /// <summary>True if the member holds a result that no upload has reported.</summary>
+    public bool HasResult => Outcome == Outcome.Result && !IsUploaded;
 
     /// <summary>True if an upload has reported the outcome.</summary>
     public bool IsUploaded { get; internal set; }

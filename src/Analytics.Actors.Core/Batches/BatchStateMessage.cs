@@ -18,7 +18,7 @@ internal static class BatchStateMessage
         var state = new BatchState
         {
             Module = batch.Key.Module,
-            Batch = ToMessage(batch.Opening),
+            Batch = ToMessage(batch.Opening with { RecordMs = 0 }),
             ManifestSeen = batch.HasManifest,
             OpenedMs = batch.OpenedMs,
             DeadlineMs = batch.DeadlineMs,
@@ -28,10 +28,16 @@ internal static class BatchStateMessage
             ExpectedCount = batch.IsFinished ? batch.ExpectedCount : 0,
             RevisionDueMs = batch.RevisionDueMs,
             Reprocessed = batch.IsReprocessed,
+            RecordMs = batch.RecordMs,
         };
+        if (batch.PipelineVersion is { } number) state.PipelineVersion = number;
+        string? version = null;
         foreach (var member in members)
         {
+            // Results almost always share one version, so the row holds it once.
+            if (member.HasResult) state.Version = version ??= member.Version;
             if (member.Reported > 0) state.Answers.Add(ToMessage(member));
+            if (member.HasResult && member.Version != version) state.Answers[^1].Version = member.Version;
             if (member.Announced == 0) continue;
             state.Expected.Add(member.Station);
             if (batch.WindowStartMs is not null) state.Announced.Add(member.Announced);
@@ -98,6 +104,7 @@ internal static class BatchStateMessage
             Home = debt.IsHome,
             TraceParent = debt.TraceParent ?? "",
             Reprocessed = debt.IsReprocessed,
+            RecordMs = Math.Max(0, debt.RecordMs),
         };
         if (debt.WindowStartMs is { } start) message.WindowStartMs = start;
         return message;
@@ -109,5 +116,6 @@ internal static class BatchStateMessage
     {
         TraceParent = message.TraceParent.Length > 0 ? message.TraceParent : null,
         IsReprocessed = message.Reprocessed,
+        RecordMs = message.RecordMs,
     };
 }

@@ -11,6 +11,9 @@ namespace Analytics.Actors.Core.Batches;
 /// </summary>
 internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs, BatchRegister batches)
 {
+    /// <summary>The version of the pipeline in which this shard's calls run. A shard is taken over again for each new version.</summary>
+    public long PipelineVersion => settings.ConfigurationVersion;
+
     /// <summary>Opens a single-station batch, which lives in the station's own shard.</summary>
     /// <param name="isKnown">True if the batch was open before, and is being restored from the pending calls of a loaded station.</param>
     public void OpenLocalBatch(string module, PendingBatch debt, string station, bool isKnown, long nowMs) =>
@@ -22,7 +25,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
     /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error.</summary>
     public void Route(
         string station, string module, in PendingBatch debt, Outcome outcome, ReadOnlyMemory<byte> result, string reason, int attempt, long nowMs,
-        CompletedCall? call = null)
+        CompletedCall? call = null, string? version = null)
     {
         if (IsTooLarge(result))
         {
@@ -48,7 +51,10 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
             TookMs = call?.TookMs ?? 0,
             TraceParent = debt.TraceParent ?? "",
             Reprocessed = debt.IsReprocessed,
+            RecordMs = Math.Max(0, debt.RecordMs),
         };
+        if (outcome != Outcome.Nothing) answer.PipelineVersion = PipelineVersion;
+        if (outcome == Outcome.Result) answer.Version = version ?? "";
         if (debt.WindowStartMs is { } start) answer.WindowStartMs = start;
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, debt.BatchId, outcome, reason, attempt, call));
         var to = debt.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;

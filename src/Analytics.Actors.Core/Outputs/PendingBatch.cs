@@ -14,6 +14,9 @@ internal readonly record struct PendingBatch(string BatchId, SourcePartition Sou
     /// <summary>That record is read again after an operator set the position back.</summary>
     public bool IsReprocessed { get; init; }
 
+    /// <summary>The timestamp of that record, or the time of the timer that opened the batch, in Unix milliseconds; 0 or less if unknown.</summary>
+    public long RecordMs { get; init; }
+
     /// <summary>Returns the shard that holds the module's batch for a given shard count; null if it is the station's shard.</summary>
     public int? ShardOf(string module, int shards) =>
         IsHome ? null : WindowStartMs is null ? Murmur2.Partition(BatchId, shards) : EventWindow.ShardOf(Source.Topic, module, shards);

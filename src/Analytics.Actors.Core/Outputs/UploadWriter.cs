@@ -13,33 +13,36 @@ internal static class UploadWriter
 {
     /// <summary>
     /// Writes an upload: <c>batch_id, module, timestamp (s), stations: [result + station_id], station_count, expected_count, failed: [ids whose call
-    /// ended in an error], missing: [ids without a result and without an error], revision</c>. The legacy format writes <c>results</c> and
-    /// <c>stations_count</c> instead of <c>stations</c> and <c>station_count</c>.
+    /// ended in an error], missing: [ids without a result and without an error], revision</c>, and the provenance. The legacy format writes
+    /// <c>results</c> and <c>stations_count</c> instead of <c>stations</c> and <c>station_count</c>.
     /// </summary>
     /// <param name="results">Station ids and result objects, in the order of the expected stations.</param>
     /// <param name="isReprocessed">Adds <c>"reprocessed": true</c>, because an earlier upload may have the same id and revision.</param>
     public static byte[] Batch(
         string batchId, string module, UploadFormat format, in SmallList<KeyValuePair<string, ReadOnlyMemory<byte>>> results,
-        int expected, in SmallList<string> failed, in SmallList<string> missing, int revision, long nowMs, bool isReprocessed = false)
+        int expected, in SmallList<string> failed, in SmallList<string> missing, int revision, in Provenance provenance, long nowMs,
+        bool isReprocessed = false)
     {
         using var json = new PooledBuffer();
         json.Add("{\"batch_id\":"u8).AddString(batchId).Add(",\"module\":"u8).AddString(module).Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)
             .Add(format == UploadFormat.Legacy ? ",\"results\":["u8 : ",\"stations\":["u8);
         for (var index = 0; index < results.Count; index++) WriteItem(results[index].Key, results[index].Value, json.Separate(index));
-        return json.Add(format == UploadFormat.Legacy ? "],\"stations_count\":"u8 : "],\"station_count\":"u8).AddNumber(results.Count)
+        json.Add(format == UploadFormat.Legacy ? "],\"stations_count\":"u8 : "],\"station_count\":"u8).AddNumber(results.Count)
             .Add(",\"expected_count\":"u8).AddNumber(expected).Add(",\"failed\":"u8).AddStrings(failed).Add(",\"missing\":"u8).AddStrings(missing)
-            .Add(",\"revision\":"u8).AddNumber(revision).Add(isReprocessed ? ",\"reprocessed\":true}"u8 : "}"u8).ToArray();
+            .Add(",\"revision\":"u8).AddNumber(revision);
+        return Write(provenance, json).Add(isReprocessed ? ",\"reprocessed\":true}"u8 : "}"u8).ToArray();
     }
 
     /// <summary>
-    /// Writes a result that belongs to no batch: <c>station_id, module, output, timestamp (s)</c>, and its event-time <c>window</c> if it has one.
+    /// Writes a result that belongs to no batch: <c>station_id, module, output, timestamp (s)</c>, the provenance, and its event-time
+    /// <c>window</c> if it has one.
     /// </summary>
-    public static byte[] Single(string station, string module, ReadOnlyMemory<byte> result, EventSpan? span, long nowMs)
+    public static byte[] Single(string station, string module, ReadOnlyMemory<byte> result, EventSpan? span, in Provenance provenance, long nowMs)
     {
         using var json = new PooledBuffer();
         json.Add("{\"station_id\":"u8).AddString(station).Add(",\"module\":"u8).AddString(module).Add(",\"output\":"u8).Add(result.Span);
         if (span is { } window) ModuleInput.Write(window, json.Add(",\"window\":"u8));
-        return json.Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0).Add("}"u8).ToArray();
+        return Write(provenance, json.Add(",\"timestamp\":"u8).AddNumber(nowMs / 1000.0)).Add("}"u8).ToArray();
     }
 
     /// <summary>
@@ -51,6 +54,30 @@ internal static class UploadWriter
         using var item = new PooledBuffer();
         WriteItem(station, result, item);
         return item.ToArray();
+    }
+
+    // Writes version, versions (only if the results have several), pipeline_version and record_timestamp (s).
+    private static PooledBuffer Write(in Provenance provenance, PooledBuffer json)
+    {
+        WriteVersion(provenance.Version, json.Add(",\"version\":"u8));
+        if (provenance.OtherVersions is { } others)
+        {
+            json.Add(",\"versions\":{"u8);
+            for (var index = 0; index < others.Count; index++) WriteVersion(others[index].Value, json.Separate(index).AddString(others[index].Key).Add(":"u8));
+            json.Add("}"u8);
+        }
+
+        json.Add(",\"pipeline_version\":"u8);
+        if (provenance.PipelineVersion is { } number) json.AddNumber(number);
+        else json.Add("null"u8);
+        json.Add(",\"record_timestamp\":"u8);
+        return provenance.RecordMs > 0 ? json.AddNumber(provenance.RecordMs / 1000.0) : json.Add("null"u8);
+    }
+
+    private static void WriteVersion(string? version, PooledBuffer json)
+    {
+        if (string.IsNullOrEmpty(version)) json.Add("null"u8);
+        else json.AddString(version);
     }
 
     private static void WriteItem(string station, ReadOnlyMemory<byte> result, PooledBuffer to)

@@ -228,7 +228,7 @@ internal sealed class EventDispatcher(
         globals.Touch(topic.Name);
         outputs.Raise(new GlobalCached(outputs.Shard, topic.Name));
         if (stations.Count > 0) outputs.Raise(new GlobalApplied(outputs.Shard, topic.Name, (int)stations.Count));
-        stations.GlobalChanged(topic, topic.Triggers && !arrival.IsWarm, nowMs);
+        stations.GlobalChanged(topic, topic.Triggers && !arrival.IsWarm, arrival.TimestampMs, nowMs);
     }
 
     // Applies a tombstone, which deletes the topic's data for its key. Tombstones are deduplicated like other events, so a duplicate cannot delete

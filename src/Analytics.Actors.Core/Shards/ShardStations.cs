@@ -212,12 +212,12 @@ internal sealed class ShardStations
         }
     }
 
-    public void GlobalChanged(TopicConfiguration topic, bool triggers, long nowMs)
+    public void GlobalChanged(TopicConfiguration topic, bool triggers, long recordMs, long nowMs)
     {
         foreach (var station in Residents.Stations.Values)
         {
             if (!triggers && station.TriggerCount == 0) continue;
-            station.GlobalChanged(topic, triggers, nowMs);
+            station.GlobalChanged(topic, triggers, recordMs, nowMs);
             Track(station);
         }
     }

@@ -190,6 +190,7 @@ internal static class StationRows
             CapturedMs = trigger.Captured?.TimeMs ?? 0,
             Unasked = !trigger.IsRequested,
             OfWave = trigger.IsPlanned,
+            RecordMs = trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0,
         };
         if (trigger.IsAwaiting) state.Awaits.AddRange(trigger.Awaits);
         foreach (var debt in trigger.Batches) state.Batches.Add(BatchStateMessage.ToMessage(debt));
@@ -249,6 +250,7 @@ internal static class StationRows
                 Span = SpanOf(saved),
                 IsRequested = !saved.Unasked,
                 IsPlanned = saved.OfWave,
+                RecordMs = saved.RecordMs,
             };
             trigger.Awaits.AddRange(saved.Awaits);
             foreach (var debt in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(debt));

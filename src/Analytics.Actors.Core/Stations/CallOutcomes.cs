@@ -18,10 +18,11 @@ internal static class CallOutcomes
         switch (outcome.Kind)
         {
             case CallOutcomeKind.Result:
+                var provenance = new Provenance(outcome.Version, station.Context.Outcomes.PipelineVersion, trigger.RecordMs);
                 var alone = isAlone ? station.Context.Outputs.Upload(
-                    module.OutputTopic, station.Id, UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, nowMs),
+                    module.OutputTopic, station.Id, UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
                     trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", nowMs, trigger.Traces) : null;
-                Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs);
+                Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version);
                 return alone;
             case CallOutcomeKind.Nothing:
                 var reason = outcome.Reason.Length > 0 ? outcome.Reason : CallOutcome.NoReason;
@@ -53,11 +54,12 @@ internal static class CallOutcomes
         });
     }
 
-    private static void Report(Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs)
+    private static void Report(
+        Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs, string? version = null)
     {
         var (outputs, outcomes) = (station.Context.Outputs, station.Context.Outcomes);
         CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
-        foreach (var debt in trigger.Batches) outcomes.Route(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call);
+        foreach (var debt in trigger.Batches) outcomes.Route(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call, version);
         if (trigger.Batches.Count == 0) outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }
 }

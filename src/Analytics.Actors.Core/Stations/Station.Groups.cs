@@ -50,7 +50,7 @@ internal sealed partial class Station
             var (plan, others) = (window.Context.ExecutionPlan, cause.PlanIn(Context));
             var own = pending.Where(batch => plan.Find(batch.Module) is not null && others.Find(batch.Module) is null).ToArray();
             pending = [.. pending.Except(own)];
-            if (!group.Topic.BatchesByRecord && !group.Event.IsWarm) own = OpenBatches(plan, own, BatchOf(group.Topic, null, group.Event), nowMs);
+            if (!group.Topic.BatchesByRecord && !group.Event.IsWarm) own = OpenBatches(plan, own, BatchOf(group.Topic, null, group.Event, nowMs), nowMs);
             NoteApplied(window, group.Event, ApplyOrders(window, group.Event, own, nowMs), nowMs);
         }
 
@@ -111,8 +111,8 @@ internal sealed partial class Station
             return;
         }
 
-        if (cause.WithoutBatch is { } window) pending = OpenBatches(plan, pending, BatchOf(window.Topic, window as SampleWindow, cause.Event), nowMs);
-        calls.Begin(this, plan, pending, [], nowMs, null, cause.Event?.TraceParent);
+        if (cause.WithoutBatch is { } window) pending = OpenBatches(plan, pending, BatchOf(window.Topic, window as SampleWindow, cause.Event, nowMs), nowMs);
+        calls.Begin(this, plan, pending, [], cause.Event?.TimestampMs ?? nowMs, nowMs, null, cause.Event?.TraceParent);
     }
 
     // No record has announced these calls. The station opens a batch of its own, so that the uploads keep the configured format.
@@ -130,14 +130,14 @@ internal sealed partial class Station
     }
 
     // The batch of a closed period is named after the end of that period. Any other batch gets a number that the shard never reuses.
-    private PendingBatch BatchOf(TopicConfiguration topic, SampleWindow? sampled, StationEvent? cause)
+    private PendingBatch BatchOf(TopicConfiguration topic, SampleWindow? sampled, StationEvent? cause, long nowMs)
     {
         var id = sampled is not null && (topic.TriggersOnPeriod || cause is null)
             ? EventWindow.BatchId($"{topic.Name}:{Id}", sampled.ClosedUntilMs)
             : FormattableString.Invariant($"{topic.Name}:{Id}:{Context.Calls.NextTrigger()}");
         return new PendingBatch(id, (cause?.Source ?? default) with { Topic = topic.Name }, cause?.Place.Offset ?? -1, null, IsHome: true)
         {
-            TraceParent = cause?.TraceParent, IsReprocessed = cause?.IsReprocessed ?? false,
+            TraceParent = cause?.TraceParent, IsReprocessed = cause?.IsReprocessed ?? false, RecordMs = cause?.TimestampMs ?? nowMs,
         };
     }
 

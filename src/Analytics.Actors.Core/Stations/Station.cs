@@ -186,12 +186,12 @@ internal sealed partial class Station
     /// <summary>
     /// Handles a change of a global topic. Calls that waited for it may proceed, and checkpoints must persist the inputs captured earlier.
     /// </summary>
-    public void GlobalChanged(TopicConfiguration topic, bool triggers, long nowMs)
+    public void GlobalChanged(TopicConfiguration topic, bool triggers, long recordMs, long nowMs)
     {
         // An actor that was loaded for a buffered record may turn out to be a device.
         if ((Context.HasDevices && !IsCounted) || HasOnlyModuleState) return;
         if (TriggerCount > 0) isDirty = true;
-        if (triggers) calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], nowMs);
+        if (triggers) calls.Begin(this, Context.Pipeline.Plans.Of(topic.Name), [], [], recordMs, nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -207,7 +207,7 @@ internal sealed partial class Station
             windows.Touch(window);
             var closes = ofSeconds.CloseDue(nowMs, !window.Context.ExecutionPlan.IsEmpty);
             windows.NoteSilence(ofSeconds);
-            if (closes is { } closed) Deliver(window, closed, nowMs);
+            if (closes is { } closed) Deliver(window, closed, nowMs, nowMs);
         }
 
         intervals.TimePassed(this, ref calls, nowMs);
@@ -299,7 +299,7 @@ internal sealed partial class Station
         intervals.Resume(this);
         LimitTimers(nowMs);
         calls.Resume(this, nowMs);
-        if (Context.SpanModules.Count > 0) spans.Call(this, nowMs);
+        if (Context.SpanModules.Count > 0) spans.Call(this, nowMs, nowMs);
         calls.Advance(this, nowMs);
         if (!IsDeviceOnly && !HasOnlyModuleState) intervals.Start(this, isWarm, nowMs);
         calls.Start(this, nowMs);
@@ -309,7 +309,7 @@ internal sealed partial class Station
     internal void ClockSetBack(long nowMs)
     {
         LimitTimers(nowMs);
-        if (Context.SpanModules.Count > 0) spans.Call(this, nowMs);
+        if (Context.SpanModules.Count > 0) spans.Call(this, nowMs, nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -336,7 +336,8 @@ internal sealed partial class Station
 
     internal void Touch(TopicWindow window) => windows.Touch(window);
 
-    internal void Begin(ExecutionPlan wave, CapturedTopic[] pinned, long nowMs, EventSpan span) => calls.Begin(this, wave, [], pinned, nowMs, span);
+    internal void Begin(ExecutionPlan wave, CapturedTopic[] pinned, long recordMs, long nowMs, EventSpan span) =>
+        calls.Begin(this, wave, [], pinned, recordMs, nowMs, span);
 
     /// <summary>Stores a module's result in the window of its output topic. Returns false if the window does not accept it.</summary>
     internal bool StoreResult(TopicConfiguration output, ReadOnlyMemory<byte> result, long nowMs)
@@ -363,7 +364,7 @@ internal sealed partial class Station
     {
         var change = windows.Apply(this, window, part, nowMs);
         if (part.IsWarm) return change;
-        if (change.Changed) calls.Begin(this, window.Context.ExecutionPlan, part.PendingBatches(), [], nowMs, null, part.TraceParent);
+        if (change.Changed) calls.Begin(this, window.Context.ExecutionPlan, part.PendingBatches(), [], part.TimestampMs, nowMs, null, part.TraceParent);
         else
             ReportNoResult(Context.Outcomes, Id, part, change.Rejected is [var first, ..] ? $"invalid: {first.Reason}" : window.Context.Times.SkipReason,
                 nowMs);
@@ -403,17 +404,17 @@ internal sealed partial class Station
         }
 
         if (change.Late > 0) Context.Outputs.Raise(new OrderLate(Context.Outputs.Shard, Id, window.Topic.Name, change.Late));
-        for (var index = 0; index < change.Closed.Count; index++) Deliver(window, change.Closed[index], nowMs);
+        for (var index = 0; index < change.Closed.Count; index++) Deliver(window, change.Closed[index], part.TimestampMs, nowMs);
         return new WindowChange(change.Joined.Count > 0, change.Rejected) { IsFault = isFault };
     }
 
-    private void Deliver(TopicWindow window, ClosedSecond closed, long nowMs)
+    private void Deliver(TopicWindow window, ClosedSecond closed, long recordMs, long nowMs)
     {
         if (closed.IsWarm) return;
         var owed = seconds.Take(window.Topic.Name, closed.Second);
         isDirty |= owed is not null;
         var wave = window.Context.ExecutionPlan;
-        calls.Begin(this, wave, CollectionsMarshal.AsSpan(owed), wave.IsEmpty ? [] : [Inputs.Pin(window, closed.Fragment!)], nowMs);
+        calls.Begin(this, wave, CollectionsMarshal.AsSpan(owed), wave.IsEmpty ? [] : [Inputs.Pin(window, closed.Fragment!)], recordMs, nowMs);
     }
 
     private void CancelSeconds(string? topic, string reason, long nowMs)

@@ -64,9 +64,10 @@ internal struct StationCalls
     /// <summary>Creates the triggers of an execution plan for one cause.</summary>
     /// <param name="owed">The batches that wait for outcomes, with their modules.</param>
     /// <param name="pinned">The topic data that the cause itself supplies.</param>
+    /// <param name="recordMs">The timestamp of the record that is the cause, or the time of the timer.</param>
     /// <param name="traceParent">The trace context of the record that is the cause.</param>
     public void Begin(
-        Station station, ExecutionPlan wave, ReadOnlySpan<(string Module, PendingBatch Debt)> owed, CapturedTopic[] pinned, long nowMs,
+        Station station, ExecutionPlan wave, ReadOnlySpan<(string Module, PendingBatch Debt)> owed, CapturedTopic[] pinned, long recordMs, long nowMs,
         EventSpan? span = null, string? traceParent = null)
     {
         if (wave.IsEmpty && owed.Length == 0) return;
@@ -85,6 +86,7 @@ internal struct StationCalls
             }
 
             var trigger = Fire(station, member, awaited, owed, own, nowMs, ownSpan, traceParent);
+            trigger?.RecordMs = recordMs;
             if (begun.Length > 0) begun[index] = trigger;
         }
 
@@ -412,7 +414,7 @@ internal struct StationCalls
 
         var isNew = outcome.Kind == CallOutcomeKind.Result && station.StoreResult(output, outcome.Json, nowMs);
         NotifyDependents(station, output, trigger, isNew, alone, nowMs);
-        if (isNew && !trigger.IsPlanned) Begin(station, station.Context.Pipeline.Plans.Of(output.Name), [], [], nowMs);
+        if (isNew && !trigger.IsPlanned) Begin(station, station.Context.Pipeline.Plans.Of(output.Name), [], [], trigger.RecordMs, nowMs);
     }
 
     /// <summary>Notifies the triggers that wait for a module's output.</summary>
@@ -479,6 +481,7 @@ internal struct StationCalls
         alone is { } origin ? new PendingBatch($"{output.Name}:{origin}", new SourcePartition(output.Name, 0, origin.Partition), origin.Sequence, null, true)
         {
             TraceParent = answered.Traces.Newest,
+            RecordMs = answered.RecordMs,
         }
         : answered.Batches is [{ IsHome: true } debt] ? debt : null;
 }

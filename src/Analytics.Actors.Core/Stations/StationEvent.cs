@@ -39,6 +39,7 @@ internal readonly record struct StationEvent(
             {
                 TraceParent = TraceParent,
                 IsReprocessed = IsReprocessed,
+                RecordMs = TimestampMs,
             });
         }
 

@@ -49,7 +49,7 @@ internal struct StationIntervals
             station.CoreIsDirty = true;
             // A call of an earlier interval that has not begun yet serves this one too: else they would pile up behind a stuck one.
             if (calls.Of(module).Latest is { Batches.Count: 0 }) continue;
-            calls.Begin(station, context.PlanOf(configuration), [], [], nowMs);
+            calls.Begin(station, context.PlanOf(configuration), [], [], nowMs, nowMs);
         }
     }
 

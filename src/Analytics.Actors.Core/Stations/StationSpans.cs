@@ -39,7 +39,7 @@ internal struct StationSpans()
         }
 
         // A clock that has been set back by new entries is looked at when its timer comes.
-        if (calls) Call(station, nowMs);
+        if (calls) Call(station, part.TimestampMs, nowMs);
     }
 
     public void TimePassed(Station station, long nowMs)
@@ -57,21 +57,22 @@ internal struct StationSpans()
             }
         }
 
-        Call(station, nowMs);
+        Call(station, nowMs, nowMs);
     }
 
     /// <summary>Calls modules for all spans that are over.</summary>
-    public void Call(Station station, long nowMs)
+    /// <param name="recordMs">The timestamp of the record that may have closed a span, or the current time if there is no record.</param>
+    public void Call(Station station, long recordMs, long nowMs)
     {
         DueMs = DueTimes.Never;
         foreach (var called in station.Context.SpanModules)
         {
-            while (CallForNext(station, called, nowMs)) { }
+            while (CallForNext(station, called, recordMs, nowMs)) { }
         }
     }
 
     // The oldest span first; after a correction it is looked again.
-    private bool CallForNext(Station station, SpanModule called, long nowMs)
+    private bool CallForNext(Station station, SpanModule called, long recordMs, long nowMs)
     {
         (long StartMs, long EndMs)? oldest = null;
         (long StartMs, long EndMs, long DueMs)? correction = null;
@@ -84,7 +85,7 @@ internal struct StationSpans()
 
         if (correction is { } due && due.DueMs <= nowMs)
         {
-            CallFor(station, called, due.StartMs, due.EndMs, nowMs);
+            CallFor(station, called, due.StartMs, due.EndMs, recordMs, nowMs);
             return true;
         }
 
@@ -95,7 +96,7 @@ internal struct StationSpans()
             overMs = nowMs + ReadAgainMs;
         if (overMs <= nowMs)
         {
-            CallFor(station, called, oldest!.Value.StartMs, oldest.Value.EndMs, nowMs);
+            CallFor(station, called, oldest!.Value.StartMs, oldest.Value.EndMs, recordMs, nowMs);
             return true;
         }
 
@@ -116,7 +117,7 @@ internal struct StationSpans()
         return overMs;
     }
 
-    private static void CallFor(Station station, SpanModule called, long startMs, long endMs, long nowMs)
+    private static void CallFor(Station station, SpanModule called, long startMs, long endMs, long recordMs, long nowMs)
     {
         var isLive = false;
         foreach (var (_, name) in called.Topics) isLive |= station.FindWindow(name) is SpanWindow window && window.HasLiveEntries(startMs);
@@ -136,6 +137,6 @@ internal struct StationSpans()
             if (isLive) pinned[index] = Inputs.Pin(topic, entries, nowMs);
         }
 
-        if (isLive) station.Begin(station.Context.PlanOf(called.Module), pinned, nowMs, new EventSpan(startMs, endMs, revision));
+        if (isLive) station.Begin(station.Context.PlanOf(called.Module), pinned, recordMs, nowMs, new EventSpan(startMs, endMs, revision));
     }
 }

@@ -43,6 +43,12 @@ internal sealed class Trigger(long id, string module)
     /// </summary>
     public bool IsPlanned { get; init; }
 
+    /// <summary>
+    /// The timestamp of the last record that triggered the call, or the time of the timer, in ms; 0 or less if unknown. It is persisted only if no batch
+    /// waits, because each batch has the timestamp of its own record.
+    /// </summary>
+    public long RecordMs { get; set; }
+
     /// <summary>Calls begun so far.</summary>
     public int Attempts { get; set; }
 
