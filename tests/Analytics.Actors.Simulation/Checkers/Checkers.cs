@@ -179,6 +179,8 @@ internal sealed class Checkers(Cluster cluster)
         new EventTimeChecker(cluster).Verify(isAtRest, Report);
         new TimerChecker(cluster).Verify(Report);
         new RulesChecker(cluster).Verify(Report);
+        new StateChecker(cluster).Verify(Report);
+        new ProvenanceChecker(cluster).Verify(Report);
         commands.Verify(Report);
         if (!isAtRest) return;
         VerifyDelivery();

@@ -36,16 +36,21 @@ internal sealed class SimulatedModules(Cluster cluster)
             $"{process.Name} shard {call.Id.Shard}: {call.Module.Name} of {call.Input.Station} is called, trigger {call.Id.Trigger}, "
                 + $"attempt {call.Id.Attempt}: {saw}");
         var result = ResultOf(call);
+        // Failed attempts return a state too, which the station must ignore.
         if (World.Chance(faults.CallHangs)) CompleteLate(process, call, World.Between(2_000, 25_000));
         else if (World.Chance(faults.CallLate)) CompleteLate(process, call, World.Between(1, 2_000));
-        else if (World.Chance(faults.CallFails)) Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated"));
-        else if (World.Chance(faults.CallSaysNothing)) Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, ""));
+        else if (World.Chance(faults.CallFails)) Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated") { State = result.State });
+        else if (World.Chance(faults.CallSaysNothing)) Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, "") { State = result.State });
         else Complete(process, call, result);
     }
 
     /// <summary>What the module makes of this input, always.</summary>
     public static CallOutcome ResultOf(ModuleCall call) =>
-        new(CallOutcomeKind.Result, JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string> { [call.Module.Name + "_saw"] = InputText(call) }), "");
+        new(CallOutcomeKind.Result, JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string> { [call.Module.Name + "_saw"] = InputText(call) }), "")
+        {
+            State = Workload.HasState(call.Module.Name) ? Workload.NextState(call.Input.State.Span, call.Input.TimeMs) : default,
+            Version = Workload.ModuleVersionOf(InputText(call)),
+        };
 
     private void Complete(SimulatedProcess process, ModuleCall call, CallOutcome outcome)
     {
@@ -63,7 +68,7 @@ internal sealed class SimulatedModules(Cluster cluster)
         cluster.Checkers.MarkOverdue(call);
         World.After(World.Between(1, 1_000), () =>
         {
-            process.Handle(new CallReturned(call.Id, new CallOutcome(CallOutcomeKind.Timeout, default, "simulated"), false));
+            process.Handle(new CallReturned(call.Id, new CallOutcome(CallOutcomeKind.Timeout, default, "simulated") { State = ResultOf(call).State }, false));
             World.After(moreMs, () =>
             {
                 cluster.Checkers.CallEnds(process, call);
