@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
@@ -61,6 +62,9 @@ internal sealed record CallEnded(
 
 /// <summary>A module's result was stored in the station's window for that output. Raised only with <c>ShardSettings.DetailedEvents</c>.</summary>
 internal sealed record OutputStored(ShardId Shard, string Station, string Topic) : ShardEvent(Shard);
+
+/// <summary>Values of a module's forecasts were compared with the values that the station has measured.</summary>
+internal sealed record ForecastScored(ShardId Shard, string Station, string Module, ForecastScores Scores) : ShardEvent(Shard);
 
 /// <summary>The first record of a station arrived.</summary>
 internal sealed record StationAppeared(ShardId Shard, string Station) : ShardEvent(Shard);

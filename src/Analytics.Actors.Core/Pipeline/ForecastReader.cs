@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
 using Analytics.Actors.Core.Configuration;
 
 namespace Analytics.Actors.Core.Pipeline;
@@ -12,6 +15,12 @@ internal sealed record ForecastConfiguration(string Values, string Of)
 
     /// <summary>The number of periods that are labelled and scored.</summary>
     public int Horizon { get; init; }
+
+    /// <summary>The length of the grid's periods.</summary>
+    public long PeriodMs { get; init; }
+
+    /// <summary>Identifies what is compared with what. Stored forecasts and scores apply only to a declaration with the same hash.</summary>
+    public uint Hash { get; init; }
 }
 
 /// <summary>Reads a module's <c>forecast</c> section, and finds the grid that it refers to.</summary>
@@ -40,7 +49,10 @@ internal static class ForecastReader
         if (grids.FindLast(topic => SeriesNames(topic).Contains(forecast.Of)) is { } grid)
         {
             var periodsPerDay = (int)Math.Clamp(TimeSpan.MillisecondsPerDay / grid.PeriodMs!.Value, 1, HorizonMax);
-            return forecast with { Topic = grid.Name, Horizon = forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay };
+            var (horizon, periodMs) = (forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay, grid.PeriodMs.Value);
+            var identity = FormattableString.Invariant($"{grid.Name}\n{forecast.Of}\n{forecast.Values}\n{periodMs}\n{horizon}");
+            var hash = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(identity)));
+            return forecast with { Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, Hash = hash };
         }
 
         List<string> names = [.. grids.SelectMany(SeriesNames).Distinct()];

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
@@ -225,6 +226,7 @@ internal sealed class Resharding
             Destinations = { own.Destinations },
             MissingRecords = heirs.Sum(before => before.MissingRecords),
             LateAnswers = heirs.Sum(before => before.LateAnswers),
+            Scores = { new ShardScores(pipeline).Restore(heirs.SelectMany(before => before.Scores)).Save() },
             LastLetter = letters < 0 ? own.LastLetter : Math.Max(1, own.LastLetter),
             LastLetterMs = Math.Max(letters, own.LastLetterMs),
             Stations = stations[shard.Value].Count,

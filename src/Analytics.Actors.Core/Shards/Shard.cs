@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
@@ -76,7 +77,8 @@ internal sealed class Shard
         arrivals = new Arrivals(settings, Outputs, stations, backlog, parts, batches, logs, receiver, repeats, cursor);
         messages = new ShardMessages(settings, Outputs, Calls, logs, backlog, arrivals, batches, receiver);
 
-        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, logs, Batches, DedupOffsets, receiver, repeats);
+        Scores = stationContext.Scores;
+        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, logs, Batches, DedupOffsets, receiver, repeats, Scores);
         recovery.Load(recovered);
         // The previous owner's clock may have been ahead of this one.
         Batches.LimitTimers(nowMs);
@@ -87,6 +89,7 @@ internal sealed class Shard
     public ShardOutputs Outputs { get; }
     public DedupOffsets DedupOffsets { get; } = new();
     public BatchRegister Batches { get; }
+    public ShardScores Scores { get; }
     internal StationCommandQueue Commands { get; }
 
     /// <summary>The module calls of the shard's stations.</summary>

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -13,7 +14,7 @@ namespace Analytics.Actors.Core.Shards;
 /// </summary>
 internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations, PartitionCursors logs,
-    BatchRegister batches, DedupOffsets marks, MessageReceiver receiver, Deduplicator repeats)
+    BatchRegister batches, DedupOffsets marks, MessageReceiver receiver, Deduplicator repeats, ShardScores scores)
 {
     /// <summary>Fills what is new with what a takeover read.</summary>
     public void Load(RecoveredShard recovered)
@@ -25,6 +26,7 @@ internal sealed class ShardRecovery(
         outputs.DeadLetters.Restore(state.LastLetter, state.LastLetterMs);
         foreach (var clock in state.WindowClocks) batches.Restore(clock);
         stations.Count = state.Stations;
+        scores.Restore(state.Scores);
         foreach (var destination in state.Destinations)
         {
             outputs.Outbox.Restore(new TopicPartition(destination.Topic, destination.Partition), destination.NextSequence);
@@ -58,6 +60,7 @@ internal sealed class ShardRecovery(
             Stations = stations.Count,
         };
         state.WindowClocks.AddRange(batches.SaveClocks());
+        state.Scores.AddRange(scores.Save());
         state.Rewound.AddRange(logs.SaveRewound());
         foreach (var (destination, next) in outputs.Outbox.NextSequences)
         {

@@ -190,7 +190,8 @@ internal sealed class ShardStations
             {
                 var id = StationRows.StationOf(row.Key);
                 if (!Residents.IsResident(id) && StationRows.HasExpired(row, settings.Pipeline, windowContexts, nowMs) && expiring.Add(id)) Residents.Load(id);
-                if (ModuleStateRows.IsAbandoned(row, settings.Pipeline, nowMs)) emptied.Add(row with { State = null });
+                if (ModuleStateRows.IsAbandoned(row, settings.Pipeline, nowMs) || ForecastRows.IsAbandoned(row.Key, settings.Pipeline))
+                    emptied.Add(row with { State = null });
             }
 
             return;

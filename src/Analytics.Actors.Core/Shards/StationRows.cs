@@ -30,7 +30,8 @@ internal static class StationRows
     public static IReadOnlyList<string> WindowKeys(IEnumerable<string> stations, PipelineConfiguration pipeline)
     {
         var topics = pipeline.Topics.Values.Where(topic => topic.Scope == TopicScope.Station).SelectMany(RowNamesOf)
-            .Concat(pipeline.Spans.Keys).Concat(pipeline.DeviceWindows.Keys).Concat(pipeline.Modules.Keys.Select(ModuleStateRows.RowName)).ToList();
+            .Concat(pipeline.Spans.Keys).Concat(pipeline.DeviceWindows.Keys).Concat(pipeline.Modules.Keys.Select(ModuleStateRows.RowName))
+            .Concat(ForecastRows.RowNames(pipeline)).ToList();
         return [.. stations.SelectMany(station => topics.Select(topic => WindowKey(station, topic)))];
     }
 
@@ -51,6 +52,7 @@ internal static class StationRows
         }
 
         ModuleStateRows.SaveChanged(station, entities);
+        ForecastRows.SaveChanged(station, entities);
         if (station.CoreIsDirty || !station.WakeIsSaved)
         {
             station.SavedWakeMs = station.NextDueMs;
@@ -84,6 +86,7 @@ internal static class StationRows
             else if (context.Pipeline.FindWindow(TopicOf(row)) is { } topic)
                 station.Restore(context.WindowContexts.Of(topic), row.State!, ExtraRowsOf(topic, row, rows));
             else if (ModuleStateRows.Read(row) is { } state) (station.States ??= new ModuleStates()).Restore(state);
+            else if (ForecastRows.Read(row, context.Pipeline) is { } forecast) station.Forecasts = [.. station.Forecasts, forecast];
         }
 
         if (own is not null) LoadStation(station, own);
@@ -110,6 +113,7 @@ internal static class StationRows
     /// <summary>The pipeline has the topic, or the module, that a window's row is of.</summary>
     public static bool HasWindow(PipelineConfiguration pipeline, string key) =>
         ModuleStateRows.ModuleOf(key) is { } module ? pipeline.Modules.ContainsKey(module)
+        : ForecastRows.IsLedger(key) ? !ForecastRows.IsAbandoned(key, pipeline)
         : NameOf(key).ToString() is var name
         && (pipeline.FindWindow(name) ?? pipeline.FindWindow(name.Split('#')[0])) is { Scope: TopicScope.Station } topic && RowNamesOf(topic).Contains(name);
 

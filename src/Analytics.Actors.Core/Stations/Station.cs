@@ -48,7 +48,7 @@ internal sealed partial class Station
     /// <summary>The number of pending calls: waiting, queued or running.</summary>
     public int TriggerCount => calls.Count;
 
-    public bool IsDirty => isDirty || windows.IsDirty || States is { IsDirty: true } || !WakeIsSaved;
+    public bool IsDirty => isDirty || windows.IsDirty || States is { IsDirty: true } || StationForecast.IsDirty(Forecasts) || !WakeIsSaved;
 
     /// <summary>The pending calls, for diagnostics.</summary>
     public IReadOnlyList<OpenCall> OpenCalls => OpenCall.Of(calls.Queues);
@@ -128,6 +128,9 @@ internal sealed partial class Station
     /// <summary>The time of the latest update of any window, in ms; null if there is no data.</summary>
     public long? NewestTimeMs => Windows.Values.Max(window => window.NewestTimeMs);
 
+    /// <summary>The forecasts that wait for their actual values, and the scores, for each module that declares a forecast.</summary>
+    internal StationForecast[] Forecasts { get; set; } = [];
+
     internal NamedItems<ModuleQueue> Queues => calls.Queues;
 
     internal NamedItems<WaitingSeconds> WaitingForSecond => seconds.All;
@@ -180,6 +183,7 @@ internal sealed partial class Station
         if (FindWindow(topic.Name) is not { } window) return;
         window.Retire();
         windows.Empty(this, topic);
+        ReviewForecasts();
         ReviewStates(nowMs);
     }
 
@@ -239,6 +243,7 @@ internal sealed partial class Station
     public void Expire(long nowMs)
     {
         windows.Expire(nowMs);
+        ReviewForecasts();
         ReviewStates(nowMs);
         if (intervals.All.Count == 0 || HasStationState) return;
         intervals.Clear();
@@ -261,6 +266,7 @@ internal sealed partial class Station
         foreach (var window in windows.All.All) windows.Empty(this, window.Topic);
         spans.Clear();
         periods.Reset(this);
+        ReviewForecasts();
         States?.Clear(nowMs);
         ReviewStates(nowMs);
         return running;
@@ -453,6 +459,11 @@ internal sealed partial class Station
         calls.LimitTimers(this, nowMs);
         // A buffered record may be about to bring the station's data back, so an overdue retention is left to the timer.
         if (States is { } states && states.ExpiresMs > nowMs) ReviewStates(nowMs);
+    }
+
+    private void ReviewForecasts()
+    {
+        if (Forecasts.Length > 0 && !HasData) StationForecast.Clear(Forecasts);
     }
 
     private void AdvanceCalls(long nowMs)

@@ -105,6 +105,8 @@ internal struct StationCalls
         {
             if (queue.WaitingCount > 0) CompleteWaiting(station, station.Context.Modules[queue.Name], queue, nowMs);
         }
+
+        StationForecast.Advance(station);
     }
 
     /// <summary>Starts the next call of each module that has one ready.</summary>
@@ -405,6 +407,7 @@ internal struct StationCalls
         // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
         if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false } && !station.Context.Outcomes.IsTooLarge(outcome.Json))
             station.SetState(module.Name, outcome.State.Span, nowMs);
+        if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result) StationForecast.Add(station, module, trigger, outcome, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
         if (station.Context.OutputOf(module) is not { } output)
         {

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -39,6 +40,8 @@ internal sealed class StationContext
             module, [.. module.SpanTopics.Select(topic => (topic, PipelineRules.SpanName(topic, module.Name)))
                 .Where(topic => pipeline.Spans.ContainsKey(topic.Item2))])).ToList();
         IntervalModules = Modules.Values.Where(module => module.IntervalMs is not null).ToList();
+        ForecastModules = [.. Modules.Values.Where(module => module.Forecast is not null)];
+        Scores = new ShardScores(pipeline);
     }
 
     public PipelineConfiguration Pipeline { get; }
@@ -56,6 +59,11 @@ internal sealed class StationContext
     /// <summary>Enabled modules by name.</summary>
     public Dictionary<string, ModuleConfiguration> Modules { get; }
     public IReadOnlyList<ModuleConfiguration> IntervalModules { get; }
+
+    /// <summary>The enabled modules that declare a forecast.</summary>
+    public ModuleConfiguration[] ForecastModules { get; }
+
+    public ShardScores Scores { get; }
 
     /// <summary>The modules that are called for spans of event time.</summary>
     internal IReadOnlyList<SpanModule> SpanModules { get; }

@@ -1,0 +1,204 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Grids;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Core.Forecasts;
+
+/// <summary>
+/// Holds the forecasts of one module for one station until the values that they predict are final, and scores them. Periods are identified by their
+/// number on the grid's axis. A forecast's origin is the newest period of its input.
+/// </summary>
+/// <remarks>Invariants: Each forecast value is scored at most once, because it leaves the ledger in the step that adds it to the scores. The scores do
+/// not depend on how long a call takes: the ledger keeps the actual values that the result of a pending call will need.</remarks>
+internal sealed class ForecastLedger
+{
+    /// <summary>The approximate limit of the forecast values that wait in a ledger, and the limit of the actual values that wait for a result.</summary>
+    public const int ValuesMax = 16_384;
+
+    // No sum of values within this bound can overflow.
+    private const double MagnitudeMax = 1e100;
+
+    private readonly ForecastConfiguration forecast;
+    private ForecastLedgerState state;
+
+    /// <param name="saved">The bytes of <see cref="Save"/>. They are ignored if they belong to another declaration.</param>
+    public ForecastLedger(ForecastConfiguration forecast, byte[]? saved = null)
+    {
+        this.forecast = forecast;
+        state = saved is not null && ForecastLedgerState.Parser.ParseFrom(saved) is var stored && stored.Declaration == forecast.Hash
+            ? stored : new ForecastLedgerState { Declaration = forecast.Hash };
+        (Totals, state.Totals) = (state.Totals is { } totals ? VersionScores.From(totals) : null, null);
+    }
+
+    /// <summary>The scores of the module version that made the latest forecast; null before the first forecast.</summary>
+    public VersionScores? Totals { get; private set; }
+
+    /// <summary>True if the ledger has changed since the last <see cref="Save"/>.</summary>
+    public bool IsDirty { get; private set; }
+
+    /// <summary>True if actual values have not been used yet, or wait for the result of a pending call.</summary>
+    public bool HasActuals => state.ActualPeriods.Count > 0;
+
+    /// <summary>The least number of periods between the origins of two scored forecasts. It is 1 up to a horizon of 180.</summary>
+    public static int SpacingOf(int horizon) => (horizon * (horizon + 1) / 2 + ValuesMax - 1) / ValuesMax;
+
+    public static long OriginOf(MeasuredSeries series) => LocalClock.Floor(series.NewestMs, series.PeriodMs) / series.PeriodMs;
+
+    /// <summary>Takes the values that have become final from the station's current grid. A period is final when the grid has a newer period.</summary>
+    public void Observe(MeasuredSeries current)
+    {
+        var newest = OriginOf(current);
+        if (state.HasNewest && newest < state.Newest)
+        {
+            // A grid that was deleted may return with older periods. If they are far older, the ledger would wait for them too long.
+            if (state.Newest - newest <= current.Count + forecast.Horizon) return;
+            state = new ForecastLedgerState { Declaration = forecast.Hash };
+        }
+
+        if (!(state.HasFirstMeasuredMs && state.FirstMeasuredMs <= current.OldestMs) && current.FindOldestMeasured() is { } firstMs
+            && (!state.HasFirstMeasuredMs || firstMs < state.FirstMeasuredMs))
+            (state.FirstMeasuredMs, IsDirty) = (firstMs, true);
+
+        if (state.HasNewest && newest > state.Newest)
+        {
+            // After a gap, the period that was the newest one may have left the window.
+            var oldest = newest - current.Count + 1;
+            if (state.Newest < oldest) AddActual(state.Newest, state.NewestValue);
+            for (var period = Math.Max(state.Newest, oldest); period < newest; period++)
+                AddActual(period, current.At(current.NewestMs - (newest - period) * current.PeriodMs));
+        }
+
+        var value = current.At(current.NewestMs);
+        IsDirty |= !state.HasNewest || newest != state.Newest || !value.Equals(state.NewestValue);
+        (state.Newest, state.NewestValue) = (newest, value);
+    }
+
+    /// <summary>Restarts the totals if the version is new. The forecasts of earlier versions are still scored, but not added to the totals.</summary>
+    public void UseVersion(string version, long nowMs)
+    {
+        if (Totals?.Version == version) return;
+        foreach (var pending in state.Forecasts) pending.OfEarlierVersion = true;
+        (Totals, IsDirty) = (new VersionScores(version, nowMs), true);
+    }
+
+    /// <summary>Adds a forecast, which replaces an earlier one with the same origin. Call <see cref="Score"/> with this origin first.</summary>
+    /// <param name="basis">The forecast series in the call's input.</param>
+    /// <param name="values">One value per period after the origin; NaN if the forecast has none.</param>
+    public void Add(MeasuredSeries basis, ReadOnlySpan<double> values)
+    {
+        var origin = OriginOf(basis);
+        var isWindowFull = state.HasFirstMeasuredMs && state.FirstMeasuredMs <= basis.OldestMs;
+        if (!isWindowFull || origin > state.Newest || (state.HasScoredOrigin && origin <= state.ScoredOrigin)) return;
+        if (state.Baselines.Count > 0 && origin < state.BaselinesFrom) return;
+        if (state.Forecasts is [.., var last])
+        {
+            if (last.Origin == origin) state.Forecasts.RemoveAt(state.Forecasts.Count - 1);
+            else if (origin - last.Origin < SpacingOf(forecast.Horizon)) return;
+        }
+
+        IsDirty = true;
+        while (values is [.., double.NaN]) values = values[..^1];
+        if (values.IsEmpty) return;
+        DropBaselinesBefore(origin);
+        Span<byte> packed = stackalloc byte[values.Length * PackedForecast.PeriodBytesMax];
+        var length = 0;
+        for (var lead = 1; lead <= values.Length; lead++)
+        {
+            var baseline = basis.Yesterday(basis.NewestMs + lead * basis.PeriodMs);
+            var index = (int)(origin + lead - state.BaselinesFrom);
+            while (state.Baselines.Count <= index) state.Baselines.Add(baseline);
+            length += PackedForecast.Write(packed[length..], values[lead - 1], state.Baselines[index].Equals(baseline) ? null : baseline);
+        }
+
+        state.Forecasts.Add(new PendingForecastState { Origin = origin, Values = ByteString.CopyFrom(packed[..length]) });
+    }
+
+    /// <summary>Scores the forecast values whose periods are final.</summary>
+    /// <param name="pendingOrigin">The origin of the module's oldest pending call, or <see cref="long.MaxValue"/>. The result of that call will
+    /// replace a forecast with the same origin, and will need the actual values after it.</param>
+    /// <returns>The new scores of the current version, and those of earlier versions.</returns>
+    public (ForecastScores Current, ForecastScores Earlier) Score(long pendingOrigin)
+    {
+        var (current, earlier) = (default(ForecastScores), default(ForecastScores));
+        for (var index = 0; index < state.Forecasts.Count && state.Forecasts[index] is var pending && pending.Origin < pendingOrigin; index++)
+        {
+            if (pending.OfEarlierVersion) earlier += ScoreFinalPeriods(pending);
+            else current += ScoreFinalPeriods(pending);
+            if (pending.Values.IsEmpty) state.Forecasts.RemoveAt(index--);
+        }
+
+        while (HasActuals && state.ActualPeriods[0] <= pendingOrigin)
+        {
+            state.ActualPeriods.RemoveAt(0);
+            state.ActualValues.RemoveAt(0);
+            IsDirty = true;
+        }
+
+        if (current.All.Count > 0) Totals = Totals! with { Scores = Totals.Scores + current };
+        return (current, earlier);
+    }
+
+    /// <summary>Deletes all forecasts and scores.</summary>
+    public void Clear()
+    {
+        if (state.HasNewest) (state, Totals, IsDirty) = (new ForecastLedgerState { Declaration = forecast.Hash }, null, true);
+    }
+
+    /// <summary>Returns the state for a checkpoint, or null if the ledger is empty.</summary>
+    public byte[]? Save()
+    {
+        IsDirty = false;
+        if (!state.HasNewest) return null;
+        state.Totals = Totals?.ToState();
+        var saved = state.ToByteArray();
+        state.Totals = null;
+        return saved;
+    }
+
+    private static double Bounded(double value) => Math.Clamp(value, -MagnitudeMax, MagnitudeMax);
+
+    private ForecastScores ScoreFinalPeriods(PendingForecastState pending)
+    {
+        var (scores, position) = (default(ForecastScores), 0);
+        for (var period = pending.Origin + pending.Done + 1; period < state.Newest && position < pending.Values.Length; period++, pending.Done++)
+        {
+            var (value, baseline) = PackedForecast.Read(pending.Values.Span, ref position);
+            if (double.IsNaN(value) || FindActual(period) is not { } actual) continue;
+            scores += ForecastScores.Of(Bounded(value), Bounded(baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)]), Bounded(actual));
+        }
+
+        if (position == 0) return scores;
+        pending.Values = UnsafeByteOperations.UnsafeWrap(pending.Values.Memory[position..]);
+        (state.ScoredOrigin, IsDirty) = (state.HasScoredOrigin ? Math.Max(state.ScoredOrigin, pending.Origin) : pending.Origin, true);
+        return scores;
+    }
+
+    private void AddActual(long period, double value)
+    {
+        if (double.IsNaN(value) || state.ActualPeriods.Count >= ValuesMax) return;
+        state.ActualPeriods.Add(period);
+        state.ActualValues.Add(value);
+    }
+
+    private double? FindActual(long period)
+    {
+        for (var (low, high) = (0, state.ActualPeriods.Count - 1); low <= high;)
+        {
+            var middle = (low + high) / 2;
+            if (state.ActualPeriods[middle] == period) return state.ActualValues[middle];
+            (low, high) = state.ActualPeriods[middle] < period ? (middle + 1, high) : (low, middle - 1);
+        }
+
+        return null;
+    }
+
+    // The earlier forecasts have been scored up to the grid's newest period, so none of them needs a baseline before the new origin.
+    private void DropBaselinesBefore(long origin)
+    {
+        if (state.Forecasts.Count == 0 || origin - state.BaselinesFrom >= state.Baselines.Count) state.Baselines.Clear();
+        for (; state.Baselines.Count > 0 && state.BaselinesFrom < origin; state.BaselinesFrom++) state.Baselines.RemoveAt(0);
+        if (state.Baselines.Count == 0) state.BaselinesFrom = origin;
+    }
+}

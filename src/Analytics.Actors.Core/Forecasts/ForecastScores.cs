@@ -1,0 +1,44 @@
+using Analytics.Actors.Core.Protocol;
+
+namespace Analytics.Actors.Core.Forecasts;
+
+/// <summary>The errors of a set of forecast values, and of the baseline "same time yesterday". Scores of different sets can be added.</summary>
+/// <param name="All">The module's errors in all scored periods.</param>
+/// <param name="Compared">The module's errors in the periods for which the baseline has a value.</param>
+/// <param name="Yesterday">The baseline's errors in the same periods as <paramref name="Compared"/>.</param>
+internal readonly record struct ForecastScores(ErrorSums All, ErrorSums Compared, ErrorSums Yesterday)
+{
+    /// <param name="baseline">NaN if the baseline has no value for the period.</param>
+    public static ForecastScores Of(double forecast, double baseline, double actual)
+    {
+        var error = ErrorSums.Of(forecast, actual);
+        return double.IsNaN(baseline) ? new ForecastScores(error, default, default) : new ForecastScores(error, error, ErrorSums.Of(baseline, actual));
+    }
+
+    public static ForecastScores operator +(ForecastScores left, ForecastScores right) =>
+        new(left.All + right.All, left.Compared + right.Compared, left.Yesterday + right.Yesterday);
+}
+
+/// <summary>The scores of one version of a module, for a station, a shard or the cluster.</summary>
+/// <param name="SinceMs">When the first forecast of this version arrived, in Unix milliseconds.</param>
+internal sealed record VersionScores(string Version, long SinceMs, ForecastScores Scores = default)
+{
+    /// <summary>Adds up the scores of the version that appeared last. Returns null if there are no parts.</summary>
+    public static VersionScores? Merge(IEnumerable<VersionScores> parts) => parts
+        .GroupBy(part => part.Version, StringComparer.Ordinal).MaxBy(version => version.Max(part => part.SinceMs))
+        ?.Aggregate((sum, part) => new VersionScores(sum.Version, Math.Min(sum.SinceMs, part.SinceMs), sum.Scores + part.Scores));
+
+    public static VersionScores From(VersionScoresState state) =>
+        new(state.Version, state.SinceMs, new ForecastScores(From(state.All), From(state.Compared ?? state.All), From(state.Yesterday)));
+
+    public VersionScoresState ToState() => new()
+    {
+        Version = Version, SinceMs = SinceMs, All = ToState(Scores.All), Yesterday = ToState(Scores.Yesterday),
+        Compared = Scores.Compared == Scores.All ? null : ToState(Scores.Compared),
+    };
+
+    private static ErrorSums From(ErrorSumsState state) => new(state.Count, state.AbsoluteError, state.Error, state.AbsoluteActual);
+
+    private static ErrorSumsState ToState(ErrorSums sums) =>
+        new() { Count = sums.Count, AbsoluteError = sums.AbsoluteError, Error = sums.Error, AbsoluteActual = sums.AbsoluteActual };
+}
