@@ -184,9 +184,12 @@ public sealed class ModuleInput
     /// </summary>
     internal static IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments) => new FieldOwners(fragments).FindOverwritten(fragments);
 
+    /// <summary>Returns the index of the fragment that provides a field, or -1 if the input has no such field.</summary>
+    internal int FragmentIndexOf(string name) => owners.OwnerOf(name);
+
     private InputFragment? OwnerOf(string name) => owners.OwnerOf(name) is >= 0 and var index ? fragments[index].Fragment : null;
 
-    private void WriteQuality(PooledBuffer json)
+    internal void WriteQuality(PooledBuffer json)
     {
         json.Add("{\"available_topics\":"u8).AddStrings(Quality.AvailableTopics).Add(",\"missing_topics\":"u8).AddStrings(Quality.MissingTopics)
             .Add(",\"stale_topics\":"u8).AddStrings(Quality.StaleTopics).Add(",\"failed_topics\":{"u8);

@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Authoring;
+using Analytics.Actors.Tool.Cli.Models;
 using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
@@ -104,6 +105,7 @@ internal static class CommandRoot
             ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",
             ([new ModuleCommands(desk).Command()], "Create, try, list and reload modules."),
+            ([new ExportCommand().Command()], "Write module inputs as training examples."),
             ([FromWorkshop("evaluate")], "Backtest forecast modules on past records."));
         root.AddSection("inspect",
             ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),
