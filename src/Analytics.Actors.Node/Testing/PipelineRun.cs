@@ -21,6 +21,7 @@ public sealed class PipelineRun
     private readonly ConcurrentQueue<(string Module, ModuleInput Input)> calls = new();
     private readonly List<(string Module, JsonElement Value)> uploads = [];
     private readonly List<(string Module, string Station, string Reason)> noResults = [];
+    private readonly ConcurrentDictionary<(string Module, string Station), JsonElement> states = new();
 
     private PipelineRun()
     {
@@ -58,13 +59,20 @@ public sealed class PipelineRun
     public IReadOnlyList<(string Station, string Reason)> NoResultsOf(string module) =>
         [.. noResults.Where(call => call.Module == module).Select(call => (call.Station, call.Reason))];
 
+    /// <summary>
+    /// Returns the private state that the module's last successful call left for the station, or null if there is none. For the state that each call
+    /// received, read <see cref="ModuleInput.State"/> from <see cref="InputsOf"/>.
+    /// </summary>
+    public JsonElement? StateOf(string module, string station) =>
+        states.TryGetValue((module, station), out var state) && state.GetPropertyCount() > 0 ? state : null;
+
     internal static PipelineRun Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, string? topic = null,
         long extraMs = 0)
     {
         var run = new PipelineRun();
         using var effects = new StringWriter();
-        TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run.calls)), file, records,
+        TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run)), file, records,
             effects, topic: topic, settleMs: SettleMs + extraMs);
         var lines = effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"nothing\"", StringComparison.Ordinal)))
@@ -83,14 +91,17 @@ public sealed class PipelineRun
         return run;
     }
 
-    private sealed class Recorder(string name, IModule module, ConcurrentQueue<(string Module, ModuleInput Input)> calls) : IModule
+    private sealed class Recorder(string name, IModule module, PipelineRun run) : IModule
     {
         public string Name => name;
 
-        public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
+        public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
         {
-            calls.Enqueue((name, input));
-            return module.CallAsync(input, cancellation);
+            run.calls.Enqueue((name, input));
+            var result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
+            if (!result.State.IsEmpty && CallOutcome.Of(result).Kind != CallOutcomeKind.Error)
+                run.states[(name, input.Station)] = JsonElement.Parse(result.State.Span);
+            return result;
         }
     }
 }

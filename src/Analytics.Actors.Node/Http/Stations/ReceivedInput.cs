@@ -15,8 +15,9 @@ internal static class ReceivedInput
 
     /// <summary>Takes the members; those that the input writes itself may be among them.</summary>
     /// <param name="station">Whose input it is; empty: that which it names.</param>
+    /// <param name="state">The module's private state, as the station's route returns it; null if there is none.</param>
     /// <exception cref="ArgumentException">What it says of its quality is not as a node writes it.</exception>
-    public static ModuleInput Of(JsonObject members, string station = "")
+    public static ModuleInput Of(JsonObject members, string station = "", JsonNode? state = null)
     {
         if (station.Length == 0) station = members[StationId]?.ToString() ?? "";
         var quality = members[Quality] as JsonObject;
@@ -35,7 +36,7 @@ internal static class ReceivedInput
                 FilledPeriods = [.. Entries("filled_periods").Select(topic => KeyValuePair.Create(topic.Key, (int)Number(topic.Value)))],
                 StaleTopics = Names("stale_topics"),
                 Overwritten = Names("overwritten"),
-            });
+            }) { State = state is null ? null : Encoding.UTF8.GetBytes(state.ToJsonString()) };
         }
         catch (Exception wrong) when (wrong is InvalidOperationException or FormatException)
         {

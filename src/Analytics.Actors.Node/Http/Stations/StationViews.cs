@@ -58,6 +58,12 @@ internal sealed record CapturedStation(
     /// <summary>The last results that no window holds, of this owner's time.</summary>
     public IReadOnlyList<(string Module, ReadOnlyMemory<byte> Json)> Results { get; init; } = [];
 
+    /// <summary>The private states of the station's modules.</summary>
+    public IReadOnlyList<ModuleState> States { get; init; } = [];
+
+    /// <summary>Returns the module's private state, or empty memory if it has none.</summary>
+    public ReadOnlyMemory<byte> StateOf(string module) => States.FirstOrDefault(state => state.Name == module).Json;
+
     /// <summary>One of which nobody here knows anything.</summary>
     public static CapturedStation Unknown(string id, ShardId shard, Epoch epoch) => new(id, shard, epoch, false, false, [], [], [], []);
 
@@ -141,6 +147,7 @@ internal static class StationViews
             IsDeviceOnly = station.IsDeviceOnly,
             DeviceEntries = DeviceViews.Capture(id, station.Windows.Values),
             Clock = station.Clock,
+            States = [.. station.States?.All ?? []],
             Results = [.. station.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
         };
     }
@@ -163,6 +170,7 @@ internal static class StationViews
         return surroundings with
         {
             IsPaused = isPaused,
+            States = [.. rows.Select(ModuleStateRows.Read).OfType<ModuleState>()],
             Windows = windows.ConvertAll(Capture),
             IsDeviceOnly = !isPaused && areOfDevice.Distinct().ToList() is [true],
             DeviceEntries = DeviceViews.Load(node.Pipeline, surroundings.Id, rows),
@@ -176,6 +184,7 @@ internal static class StationViews
         var shown = Station(node, station, lag);
         if (inputOf.Length == 0) return shown;
         shown["input"] = JsonNode.Parse(Input(NodeApi.ModuleOf(node, inputOf), station).ToJson(), documentOptions: Deep);
+        if (station.StateOf(inputOf) is { IsEmpty: false } state) shown["state"] = Parse(state);
         return shown;
     }
 
@@ -195,7 +204,7 @@ internal static class StationViews
             AgeSeconds =
                 [.. held.Where(window => window.Fragment is not null).Select(window => KeyValuePair.Create(window.Topic, Age(window.NewestMs, now) ?? 0))],
             Overwritten = ModuleInput.FindOverwritten(fragments),
-        });
+        }) { State = station.StateOf(module.Name) };
     }
 
     private static JsonObject Station(INodeInfo node, CapturedStation station, long? lag)
@@ -291,6 +300,7 @@ internal static class StationViews
             ["output"] = module.OutputTopic,
             ["ready"] = Missing(module, Has).Count == 0,
             ["availability_ratio"] = module.Topics.Count == 0 ? 0 : Math.Round((double)available.Count / module.Topics.Count, 3),
+            ["state_bytes"] = station.StateOf(module.Name).Length,
             ["available_topics"] = Names(available),
             ["missing_topics"] = Names(module.Topics.Where(topic => !windows.TryGetValue(topic, out var window) || !window.HasInput)),
             ["failed_topics"] = Names(module.Topics.Where(topic => windows.TryGetValue(topic, out var window) && window.Failure is not null)),

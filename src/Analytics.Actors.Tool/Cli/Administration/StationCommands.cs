@@ -219,6 +219,8 @@ internal sealed class StationCommands(CliContext desk)
                 Names(module["missing_topics"]), Names(module["failed_topics"]),
                 Dependencies(module["depends_on"] as JsonArray ?? []),
             ]), TableWidth))]);
+        var stateful = modules.Where(module => Number(module!["state_bytes"]) > 0).ToList();
+        if (stateful.Count > 0) text.AddRange(["", "private state", .. stateful.Select(module => $"  {Text(module!["module"])}  {Bytes(module["state_bytes"])}")]);
         var calls = station["calls"] as JsonArray ?? [];
         if (calls.Count > 0) text.AddRange(["", "pending calls", Indented(Render(
             ["module…", "state", ">attempts", "input captured", "due", "batches…"],

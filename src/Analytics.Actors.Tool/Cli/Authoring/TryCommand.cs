@@ -142,7 +142,7 @@ internal sealed class TryCommand
                 {
                     var answer = await node.GetAsync(
                         $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation).ConfigureAwait(false);
-                    if (answer?["input"] is JsonObject members) given = ReceivedInput.Of(members);
+                    if (answer?["input"] is JsonObject members) given = ReceivedInput.Of(members, state: answer["state"]);
                     return given is null ? CommandRoot.Failed : CommandRoot.Done;
                 }
                 catch (BadArgumentsException refused)
@@ -228,14 +228,19 @@ internal sealed class TryCommand
             // Processes look after the time themselves.
             var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation).ConfigureAwait(false);
             var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
-            var problem = result.IsNothing ? null : ModuleResult.Validate(result.Json.Span);
-            if (problem is not null) throw new InvalidOperationException(problem);
+            if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new InvalidOperationException(invalid.Reason);
             var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
             var text = returned is not null ? ModuleCommands.Summarize(returned.AsObject())
                 : result.Reason is null ? "  no result" : $"  no result: {result.Reason}";
             var json = new JsonObject { ["module"] = module.Name, ["input"] = given.DeepClone(), ["result"] = returned };
             json["milliseconds"] = Math.Round(took, 3);
             if (result.Reason is not null) json["reason"] = result.Reason;
+            if (!result.State.IsEmpty && JsonNode.Parse(result.State.Span) is JsonObject state)
+            {
+                text += $"\n\nNew private state ({result.State.Length} bytes, not saved)\n{ModuleCommands.Summarize(state)}";
+                json["state"] = state;
+            }
+
             await output.WriteLineAsync(asJson ? Json(json) : $"Result after {ModuleCommands.CallDuration(took)}\n{text}").ConfigureAwait(false);
             return CommandRoot.Done;
         }
