@@ -1,17 +1,12 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Texts;
-using CsvHelper;
-using CsvHelper.Configuration;
 
 namespace Analytics.Actors.Node.Configuration;
 
 /// <summary>Parses the CSV file of a lookup, as a spreadsheet or an editor saves it. Every value is text, so leading zeros are kept.</summary>
 internal static partial class LookupCsv
 {
-    // Spreadsheets keep the separators of a row without values.
-    private const string Blank = " ,;\t\u00A0\r\n";
     private const string Header = $"{LookupReader.IdField},{LookupReader.StationField}";
 
     /// <summary>Returns the entries in file order. Repeated rows, and devices with an empty station, are omitted.</summary>
@@ -59,35 +54,18 @@ internal static partial class LookupCsv
 
     private static string Id(string value, int line)
     {
-        // Exports protect leading zeros from a spreadsheet with the formula ="007".
-        var id = value is ['=', '"', .. var inner, '"'] ? inner : value;
+        var id = CsvText.WithoutFormula(value);
         if (id.Any(char.IsControl)) throw Invalid(line, "has an id with a line break or another control character. Check the quotes");
-        return RoundedNumber().IsMatch(id)
+        return CsvText.IsRounded(id)
             ? throw Invalid(line, $"has the id {id}, which a spreadsheet has rounded. Format the column as text, and enter the ids again")
             : id;
     }
 
     private static IEnumerable<(int Line, string[] Values)> Rows(string text)
     {
-        var first = text.AsSpan().TrimStart(Blank);
-        var directive = SeparatorLine().Match(first[..(first.IndexOfAny('\r', '\n') is >= 0 and var end ? end : first.Length)].ToString());
-        var separator = directive.Success ? directive.Groups[1].Value : Separator(first);
-        var format = new CsvConfiguration(CultureInfo.InvariantCulture)
-        {
-            Delimiter = separator, BadDataFound = null, IgnoreBlankLines = false, TrimOptions = TrimOptions.Trim, WhiteSpaceChars = [' '],
-        };
-        using var parser = new CsvParser(new StringReader(text), format);
-        var (nextLine, skipsDirective) = (1, directive.Success);
-        while (parser.Read())
-        {
-            var (line, raw) = (nextLine, parser.RawRecord);
-            nextLine += raw.AsSpan().Count('\n');
-            if (!raw.AsSpan().ContainsAnyExcept(Blank)) continue;
-            // An open quote would swallow all following rows.
-            if (raw.AsSpan().Count('"') % 2 == 1 && raw.AsSpan().TrimEnd().Contains('\n')) throw Invalid(line, "has a quote that is never closed");
-            if (!skipsDirective) yield return (line, Array.ConvertAll(parser.Record!, value => value.Trim()));
-            skipsDirective = false;
-        }
+        var first = text.AsSpan().TrimStart(CsvText.Blank);
+        var declared = CsvText.DeclaredSeparator(first[..(first.IndexOfAny('\r', '\n') is >= 0 and var end ? end : first.Length)].ToString());
+        return CsvText.Rows(new StringReader(text), declared ?? Separator(first)).Skip(declared is null ? 0 : 1);
     }
 
     // Returns the most frequent separator outside the quotes of the first line.
@@ -106,12 +84,6 @@ internal static partial class LookupCsv
     }
 
     private static NotReadableException Invalid(int line, string rule) => new(line, 1, rule);
-
-    [GeneratedRegex("""^"?sep=([^" ])"?[,;\t ]*$""", RegexOptions.IgnoreCase)]
-    private static partial Regex SeparatorLine();
-
-    [GeneratedRegex(@"^[0-9][.,][0-9]+E\+[0-9]+$")]
-    private static partial Regex RoundedNumber();
 
     [GeneratedRegex("^site[ _-]?(id)?$", RegexOptions.IgnoreCase)]
     private static partial Regex SiteColumn();

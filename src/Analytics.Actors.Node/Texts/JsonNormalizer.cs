@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Analytics.Actors.Node.Texts;
@@ -13,8 +14,43 @@ internal static partial class JsonNormalizer
     /// <param name="isSequence">Whether the text is a sequence of values, as in a record file. If so, commas and comments between the values are
     /// removed. So are trailing commas before a closing bracket, which would otherwise end up in a record.</param>
     /// <exception cref="NotReadableException">The end of a string is ambiguous.</exception>
-    public static string Normalize(string text, bool isSequence = false)
+    public static string Normalize(string text, bool isSequence = false) => Normalize(text, isSequence, out _);
+
+    /// <summary>Normalizes a sequence of values that arrives in chunks of whole lines. Each returned chunk ends between two values.</summary>
+    /// <exception cref="NotReadableException">The end of a string is ambiguous.</exception>
+    public static IEnumerable<string> NormalizeSequence(IEnumerable<string> chunks)
     {
+        var pending = new StringBuilder();
+        var (lines, retryAt) = (0, 0L);
+        foreach (var chunk in chunks)
+        {
+            // Waiting until an unfinished value has doubled keeps the work linear.
+            if (pending.Append(chunk).Length < retryAt) continue;
+            var whole = NormalizePending(out var length)[..length];
+            pending.Remove(0, length);
+            (lines, retryAt) = (lines + whole.AsSpan().Count('\n'), 2L * pending.Length);
+            yield return whole;
+        }
+
+        yield return NormalizePending(out _);
+
+        string NormalizePending(out int length)
+        {
+            try
+            {
+                return Normalize(pending.ToString(), isSequence: true, out length);
+            }
+            catch (NotReadableException wrong)
+            {
+                throw wrong.After(lines);
+            }
+        }
+    }
+
+    // wholeLength is the position after the last line end that is outside all values and comments.
+    private static string Normalize(string text, bool isSequence, out int wholeLength)
+    {
+        wholeLength = 0;
         char[]? plain = null;
         var (depth, comma) = (0, -1);
         for (var index = 0; index < text.Length; index++)
@@ -43,6 +79,7 @@ internal static partial class JsonNormalizer
 
             var meant = ToAscii(letter);
             if (meant != letter) Changed()[index] = meant;
+            if (meant == '\n' && depth == 0) wholeLength = index + 1;
             if (meant is ' ' or '\n' or '\t' or '\r') continue;
             if (meant is '{' or '[') depth++;
             else if (meant is '}' or ']')

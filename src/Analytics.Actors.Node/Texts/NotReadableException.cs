@@ -13,6 +13,9 @@ internal sealed class NotReadableException(int line, int column, string why, str
     /// <summary>The line and column, formatted for messages.</summary>
     public string Location => $"line {line}, column {column}";
 
+    /// <summary>Returns the same error for a text that follows this many lines.</summary>
+    public NotReadableException After(int lines) => new(line + lines, column, Message, likely);
+
     /// <summary>What is wrong, and what to do.</summary>
     /// <param name="file">The file; <c>-</c> is standard input.</param>
     /// <param name="hasOption">Whether whoever reads it has the option <c>--encoding</c>.</param>

@@ -39,6 +39,14 @@ internal static class TextEncodings
         return Encoding.UTF8.GetString(bytes);
     }
 
+    /// <summary>Returns the byte order mark that selects the encoding of a file with this beginning, and the line ends in that encoding.</summary>
+    public static (byte[] Mark, byte[] LineFeed, byte[] CarriageReturn) Framing(ReadOnlySpan<byte> beginning, string? named)
+    {
+        var encoding = DetectBom(beginning)?.Encoding
+            ?? (named is not null && !IsUtf(named) ? null : Unmarked16(beginning) ?? (named is null ? null : Find(named) as UnicodeEncoding));
+        return encoding is null ? ([], [(byte)'\n'], [(byte)'\r']) : (encoding.GetBytes("\uFEFF"), encoding.GetBytes("\n"), encoding.GetBytes("\r"));
+    }
+
     private static (Encoding Encoding, int Length)? DetectBom(ReadOnlySpan<byte> bytes) =>
         bytes.StartsWith((ReadOnlySpan<byte>)[0xEF, 0xBB, 0xBF]) ? (Encoding.UTF8, 3)
         : bytes.StartsWith((ReadOnlySpan<byte>)[0xFF, 0xFE, 0, 0]) ? (Encoding.UTF32, 4)

@@ -17,7 +17,7 @@ namespace Analytics.Actors.Node.Tracing;
 internal static partial class RecordDefaults
 {
     // 2025-11-04 11:00 in China, as the test kit for Python has it.
-    private const long StartMs = 1_762_225_200_000;
+    public const long StartMs = 1_762_225_200_000;
 
     // 2001-01-01. A charger whose clock was reset reports an earlier time.
     private const long PlausibleFromMs = 978_307_200_000;
@@ -25,22 +25,19 @@ internal static partial class RecordDefaults
     private static readonly string[] OcppFields =
         ["connectorId", "connectorStatus", "errorCode", "evseId", "idTag", "meterStart", "meterStop", "meterValue", "sampledValue", "transactionInfo"];
 
+    /// <param name="lines">The lines, which may be enumerated several times, also while an enumeration is in progress.</param>
     /// <exception cref="TraceInputException">The topic of a value is ambiguous.</exception>
-    public static IReadOnlyList<RecordedLine> Apply(PipelineConfiguration pipeline, string file, IReadOnlyList<RecordedLine> lines)
+    public static IEnumerable<RecordedLine> Apply(PipelineConfiguration pipeline, string file, IEnumerable<RecordedLine> lines)
     {
-        var topicless = lines.Where(line => line.IsRecord && line.Topic is null).ToList();
-        var topic = topicless.Count == 0 ? null : InferTopic(pipeline, topicless) ?? throw new TraceInputException(
-            $"{file}:{topicless[0].Line}: the record has no topic, and the topic cannot be inferred from the pipeline. Pass --topic TOPIC. "
-                + RecordedLines.Form);
+        string? inferred = null;
         Dictionary<TopicPartition, long> next = [];
         var (split, derived) = (new SplitRecord(), new SourceItems(pipeline));
         long? lastMs = null;
-        List<RecordedLine> whole = new(lines.Count);
         foreach (var line in lines)
         {
             if (!line.IsRecord)
             {
-                whole.Add(line);
+                yield return line;
                 continue;
             }
 
@@ -49,16 +46,21 @@ internal static partial class RecordDefaults
             next[place] = offset + 1;
             var timeMs = line.TimestampMs is { } given ? RecordTimestamp.Read(given) : DefaultTime(line, place.Topic);
             if (timeMs != RecordTimestamp.None) lastMs = timeMs;
-            whole.Add(line with
+            yield return line with
             {
                 Topic = place.Topic, Partition = place.Partition, Offset = offset, TimestampMs = line.TimestampMs ?? timeMs - (line.AgoMs ?? 0),
-            });
+            };
         }
 
-        return whole;
-
         // A line may name a declaration instead of its source.
-        string KafkaTopicOf(RecordedLine line) => pipeline.Topics.GetValueOrDefault(line.Topic ?? topic!)?.SourceName ?? line.Topic ?? topic!;
+        string KafkaTopicOf(RecordedLine line)
+        {
+            var name = line.Topic ?? (inferred ??= InferTopic(pipeline, lines.Where(other => other.IsRecord && other.Topic is null)))
+                ?? throw new TraceInputException(
+                    $"{file}:{line.Line}: the record has no topic, and the topic cannot be inferred from the pipeline. Pass --topic TOPIC. "
+                        + RecordedLines.Form);
+            return pipeline.Topics.GetValueOrDefault(name)?.SourceName ?? name;
+        }
 
         long? TimeOf(RecordedLine line) => line.IsRecord ? line.TimestampMs ?? OwnTime(pipeline, KafkaTopicOf(line), line, split, derived) : null;
 
@@ -72,8 +74,8 @@ internal static partial class RecordDefaults
         }
     }
 
-    // Returns the newest event time in a record.
-    private static long? OwnTime(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
+    /// <summary>Returns the newest event time in a record of the Kafka topic <paramref name="name"/>.</summary>
+    public static long? OwnTime(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
     {
         if (line.Value is null) return null;
         if (pipeline.Sources.ContainsKey(name))
@@ -119,7 +121,8 @@ internal static partial class RecordDefaults
         return fitting is [{ Own.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Own.IsProperSubsetOf(first.Own)) ? first.Name : null;
     }
 
-    private static IEnumerable<string> Declared(PipelineConfiguration pipeline, TopicConfiguration topic) =>
+    /// <summary>Returns the field names that the pipeline reads from the records of a Kafka topic.</summary>
+    public static IEnumerable<string> Declared(PipelineConfiguration pipeline, TopicConfiguration topic) =>
         !pipeline.Sources.TryGetValue(topic.Name, out var source) ? Declared(topic) : source.Readers.SelectMany(reader =>
             (reader.OcppViews.Count > 0 ? OcppFields : []).Concat(
                 reader.Transform is { } text ? InputNames().Matches(text).Select(match => match.Value)

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
@@ -33,6 +34,8 @@ internal enum RecordedForm
 /// <param name="Value">The record's value, or null if it has none.</param>
 internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
 {
+    private readonly long? clockMs;
+
     public int? Partition { get; init; }
     public long? Offset { get; init; }
     public byte[]? Key { get; init; }
@@ -45,6 +48,15 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
 
     /// <summary>Set if the value was in the format of a schema registry.</summary>
     public EncodedValue? Encoded { get; init; }
+
+    /// <summary>
+    /// The virtual time at which an offline run applies the line, or <see cref="RecordTimestamp.None"/>. It defaults to the record's timestamp.
+    /// </summary>
+    public long ClockMs
+    {
+        get => clockMs ?? (TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None);
+        init => clockMs = value;
+    }
 
     /// <summary>A relative timestamp: the number of milliseconds before the time at which the record is sent.</summary>
     public long? AgoMs { get; init; }

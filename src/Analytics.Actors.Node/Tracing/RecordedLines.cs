@@ -43,16 +43,36 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
 
     /// <summary>The text of a file that people may have edited, as <see cref="Read(Stream)"/> takes it.</summary>
     /// <exception cref="TraceInputException">A text's end is not certain.</exception>
-    public static Stream Edited(string name, string text)
+    public static Stream Edited(string name, string text) => Edited(name, [text]);
+
+    /// <summary>Returns the same for a text that is read in chunks of whole lines. Reading the stream throws the errors.</summary>
+    public static Stream Edited(string name, IEnumerable<string> chunks) => new ChunkStream(Normalized(name, chunks).Select(Encoding.UTF8.GetBytes));
+
+    private static IEnumerable<string> Normalized(string name, IEnumerable<string> chunks)
     {
-        try
+        using var source = chunks.GetEnumerator();
+        if (!source.MoveNext()) yield break;
+        using var texts = (ConsoleLine.MayBegin(source.Current.AsSpan().TrimStart())
+            ? All()
+            : JsonNormalizer.NormalizeSequence(All()).Select(JsonNormalizer.ReplaceNonFinite)).GetEnumerator();
+        while (MoveNext()) yield return texts.Current;
+
+        IEnumerable<string> All()
         {
-            return new MemoryStream(Encoding.UTF8.GetBytes(
-                ConsoleLine.MayBegin(text.AsSpan().TrimStart()) ? text : JsonNormalizer.ReplaceNonFinite(JsonNormalizer.Normalize(text, isSequence: true))));
+            do yield return source.Current;
+            while (source.MoveNext());
         }
-        catch (NotReadableException wrong)
+
+        bool MoveNext()
         {
-            throw new TraceInputException($"{name}:{wrong.Line}: column {wrong.Column}: {wrong.Message}");
+            try
+            {
+                return texts.MoveNext();
+            }
+            catch (NotReadableException wrong)
+            {
+                throw new TraceInputException($"{name}:{wrong.Line}: column {wrong.Column}: {wrong.Message}");
+            }
         }
     }
 

@@ -27,43 +27,31 @@ internal static class TraceFile
     /// <summary>The same of lines that have been read.</summary>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IReadOnlyList<RecordedLine> read, TextWriter output,
-        int shards = 1, long settleMs = 0)
+        int shards = 1, long settleMs = 0) =>
+        RunTimed(pipeline, modules, file, RecordClock.Apply([.. RecordDefaults.Apply(pipeline, file, read)]), output, shards, settleMs);
+
+    /// <summary>Runs lines that have their metadata and their virtual time. The lines are enumerated more than once.</summary>
+    /// <param name="decorate">Returns an observer that wraps the one that writes the effects.</param>
+    public static void RunTimed(
+        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IEnumerable<RecordedLine> lines, TextWriter output,
+        int shards = 1, long settleMs = 0, Func<IOfflineObserver, IOfflineObserver>? decorate = null)
     {
-        var lines = RecordDefaults.Apply(pipeline, file, read);
         var byHand = lines.Where(line => line.Answer is not null).Select(line => Text(line.Answer!.Value, "module", Where(line)))
             .ToHashSet(StringComparer.Ordinal);
-        var times = Times(lines);
-        var startMs = times.FirstOrDefault(time => time != RecordTimestamp.None);
+        var startMs = lines.Select(line => line.ClockMs).FirstOrDefault(time => time != RecordTimestamp.None);
         var buffer = new ArrayBufferWriter<byte>(4096);
         var observer = new TraceObserver(pipeline, modules, byHand, members => Write(buffer, output, members));
-        var runner = new OfflineRunner(pipeline, observer, startMs, shards);
-        for (var index = 0; index < lines.Count; index++)
+        var runner = new OfflineRunner(pipeline, decorate?.Invoke(observer) ?? observer, startMs, shards);
+        foreach (var line in lines)
         {
-            runner.AdvanceTo(times[index]);
-            if (lines[index].Answer is { } answer) Answer(runner, observer, answer, Where(lines[index]));
-            else lines[index].ApplyTo(runner);
+            runner.AdvanceTo(line.ClockMs);
+            if (line.Answer is { } answer) Answer(runner, observer, answer, Where(line));
+            else line.ApplyTo(runner);
         }
 
         runner.Advance(settleMs);
 
         string Where(RecordedLine line) => $"{file}:{line.Line}";
-    }
-
-    // What the clock shows at each line: the record's timestamp, unless a later record shows that it was far ahead of the clock.
-    private static long[] Times(IReadOnlyList<RecordedLine> lines)
-    {
-        const long aheadMaxMs = 3_600_000;
-        long[] times = [.. lines.Select(line => line.TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None)];
-        var earliestLater = long.MaxValue;
-        for (var index = times.Length - 1; index >= 0; index--)
-        {
-            if (times[index] == RecordTimestamp.None) continue;
-            var isAhead = earliestLater < times[index] - aheadMaxMs;
-            earliestLater = Math.Min(earliestLater, times[index]);
-            if (isAhead) times[index] = earliestLater;
-        }
-
-        return times;
     }
 
     private static void Write(ArrayBufferWriter<byte> buffer, TextWriter output, IReadOnlyList<(string Name, object Value)> members)

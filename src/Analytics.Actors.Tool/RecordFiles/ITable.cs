@@ -1,0 +1,53 @@
+namespace Analytics.Actors.Tool.RecordFiles;
+
+/// <summary>What a file says about the cells of a column.</summary>
+internal enum CellType
+{
+    /// <summary>The cells are untyped text, as in CSV.</summary>
+    Unknown,
+    Text,
+
+    /// <summary>The cells are JSON values: numbers, booleans or lists.</summary>
+    Json,
+}
+
+/// <summary>One row of a table. A missing value is an empty cell.</summary>
+/// <param name="Line">The line in a CSV file, or the 1-based row in a Parquet file.</param>
+internal readonly record struct TableRow(long Line, string[] Cells);
+
+/// <summary>A table with named columns, whose rows can be read several times.</summary>
+internal interface ITable
+{
+    /// <summary>The file name for messages.</summary>
+    string Name { get; }
+
+    IReadOnlyList<(string Name, CellType Type)> Columns { get; }
+
+    /// <summary>True if the format suggests that <c>1.234</c> has a decimal point, as in a file whose separator is the comma.</summary>
+    bool SuggestsDecimalPoint { get; }
+
+    IEnumerable<TableRow> Rows();
+}
+
+/// <summary>The options that settle how files of records are read.</summary>
+internal sealed record FileSettings
+{
+    public string? Encoding { get; init; }
+
+    /// <summary>The topic of records that name none. If null, the topic is inferred from the pipeline.</summary>
+    public string? Topic { get; init; }
+
+    /// <summary>Whether the day precedes the month in dates such as <c>01/02/2024</c>. If null, the column must show it.</summary>
+    public bool? IsDayFirst { get; init; }
+
+    /// <summary>The decimal separator of numbers such as <c>1.234</c>. If null, the table must show it.</summary>
+    public char? DecimalSeparator { get; init; }
+
+    /// <summary>For a table with one column per station, the field that its cells hold.</summary>
+    public string? WideField { get; init; }
+
+    /// <summary>Receives warnings and shows the progress of reading.</summary>
+    public TextWriter Error { get; init; } = TextWriter.Null;
+
+    public CancellationToken Cancellation { get; init; }
+}

@@ -1,0 +1,163 @@
+using System.Globalization;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Terminal;
+
+namespace Analytics.Actors.Tool.RecordFiles;
+
+/// <summary>
+/// The files of <c>--records</c> as one sequence of lines with their metadata and their virtual time. Opening reads and validates all files, and keeps
+/// the lines in temporary files.
+/// </summary>
+internal sealed class RecordInput : IDisposable
+{
+    private const long YearMs = 366 * 86_400_000L;
+
+    private readonly List<IDisposable> owned = [];
+    private readonly List<IEnumerable<RecordedLine>> sources = [];
+    private bool hasTables;
+    private long position;
+
+    private RecordInput()
+    {
+    }
+
+    /// <summary>The number of lines and rows in the files.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>The lines in processing order. They can be enumerated several times.</summary>
+    public IEnumerable<RecordedLine> Lines
+    {
+        get
+        {
+            position = 0;
+            foreach (var line in sources.Count == 1 && !hasTables ? sources[0] : Merge())
+            {
+                position++;
+                yield return line;
+            }
+        }
+    }
+
+    /// <param name="files">Each entry is <c>FILE</c> or <c>TOPIC=FILE</c>.</param>
+    /// <exception cref="BadArgumentsException">A file cannot be read. The message names the place and the cause.</exception>
+    public static RecordInput Open(PipelineConfiguration pipeline, IReadOnlyList<string> files, FileSettings settings)
+    {
+        var input = new RecordInput();
+        try
+        {
+            foreach (var entry in files)
+            {
+                var (topic, path) = Split(entry);
+                input.Add(pipeline, path, settings with { Topic = topic ?? settings.Topic });
+            }
+
+            return input;
+        }
+        catch
+        {
+            input.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Splits <c>TOPIC=FILE</c>. An existing path, such as <c>day=1/rows.csv</c>, is never split.</summary>
+    public static (string? Topic, string Path) Split(string entry) =>
+        !Path.Exists(entry) && entry.Split('=', 2) is [{ Length: > 0 } topic, { Length: > 0 } path] && !topic.AsSpan().ContainsAny('/', '\\')
+            ? (topic, path)
+            : (null, entry);
+
+    /// <summary>Returns the fraction of the lines that the latest enumeration has read.</summary>
+    public double? Progress() => Count == 0 ? null : (double)position / Count;
+
+    public void Dispose() => owned.ForEach(part => part.Dispose());
+
+    private void Add(PipelineConfiguration pipeline, string path, FileSettings settings)
+    {
+        using var file = InputFile.Open(path, settings.Encoding);
+        if (file.Format() is not FileFormat.Json and var format)
+        {
+            if (settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic) && !pipeline.Sources.ContainsKey(topic))
+                throw new BadArgumentsException($"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
+            var table = TableRecords.Read(pipeline, file, format, settings);
+            owned.Add(table);
+            sources.Add(HoldClock(table.Records()));
+            (Count, hasTables) = (Count + table.Count, true);
+            return;
+        }
+
+        using var text = RecordedLines.Edited(path, file.Text());
+        using var parsed = new RecordSorter();
+        Copy(new RecordedLines(path, settings.Topic).Read(text), parsed, $"{file.Name}: reading", settings);
+        var complete = new RecordSorter();
+        owned.Add(complete);
+        Copy(RecordDefaults.Apply(pipeline, path, parsed.Read()), complete, $"{file.Name}: checking", settings);
+        sources.Add(RecordClock.Apply(complete.Read()));
+        Count += complete.Count;
+    }
+
+    private static void Copy(IEnumerable<RecordedLine> lines, RecordSorter target, string action, FileSettings settings)
+    {
+        var progress = ProgressLine.ForStderr(settings.Error);
+        var describe = () => string.Create(CultureInfo.InvariantCulture, $"{action} record {target.Count:N0}");
+        try
+        {
+            foreach (var line in lines)
+            {
+                settings.Cancellation.ThrowIfCancellationRequested();
+                target.Add(line);
+                if (target.Count % 1024 == 0) progress.Report(describe);
+            }
+        }
+        finally
+        {
+            progress.Clear();
+        }
+    }
+
+    // Sorting puts a mistyped year last, where no later record can show that it is wrong. It must not fire the timers of all the years between.
+    private static IEnumerable<RecordedLine> HoldClock(IEnumerable<RecordedLine> rows)
+    {
+        var (nowMs, clockMs) = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), RecordTimestamp.None);
+        foreach (var row in rows)
+        {
+            var isAhead = clockMs != RecordTimestamp.None && row.ClockMs > Math.Max(nowMs, clockMs + YearMs);
+            if (!isAhead) clockMs = row.ClockMs;
+            yield return isAhead ? row with { ClockMs = clockMs } : row;
+        }
+    }
+
+    // Each file keeps its order. Lines without a time come first, so a table of parameters precedes the measurements.
+    private IEnumerable<RecordedLine> Merge()
+    {
+        var startMs = sources.Select(lines => lines.Select(line => (long?)line.ClockMs).FirstOrDefault(ms => ms != RecordTimestamp.None)).Min()
+            ?? RecordDefaults.StartMs;
+        Dictionary<TopicPartition, long> nextOffsets = [];
+        var heads = new PriorityQueue<IEnumerator<RecordedLine>, (long ClockMs, int File)>();
+        for (var index = 0; index < sources.Count; index++) Advance(sources[index].GetEnumerator(), index);
+        while (heads.TryDequeue(out var head, out var order))
+        {
+            var line = head.Current;
+            if (line.IsRecord)
+            {
+                // Two files of one topic may use the same offsets.
+                var partition = new TopicPartition(line.Topic!, line.Partition ?? 0);
+                var offset = Math.Max(line.Offset ?? 0, nextOffsets.GetValueOrDefault(partition));
+                nextOffsets[partition] = offset + 1;
+                line = line with { Partition = partition.Partition, Offset = offset, TimestampMs = line.TimestampMs ?? startMs };
+            }
+
+            yield return line;
+            Advance(head, order.File);
+        }
+
+        void Advance(IEnumerator<RecordedLine> lines, int file)
+        {
+            if (lines.MoveNext()) heads.Enqueue(lines, (lines.Current.ClockMs, file));
+            else lines.Dispose();
+        }
+    }
+}

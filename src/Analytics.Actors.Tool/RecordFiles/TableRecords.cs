@@ -1,0 +1,148 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Node.Texts;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Terminal;
+
+namespace Analytics.Actors.Tool.RecordFiles;
+
+/// <summary>
+/// The rows of a table as records of one topic, sorted by event time. A record's timestamp is its event time, and its key is its station id. The
+/// records of a table without times have no timestamp.
+/// </summary>
+internal sealed class TableRecords : IDisposable
+{
+    private readonly RecordSorter sorter = new();
+    private readonly TableLayout layout;
+    private readonly RowWriter writer;
+    private readonly FileSettings settings;
+
+    // The columns that identify a gun, if the table has one row per gun.
+    private readonly TableColumn[] gunColumns = [];
+
+    private TableRecords(PipelineConfiguration pipeline, TableLayout layout, FileSettings settings)
+    {
+        (this.layout, this.settings) = (layout, settings);
+        writer = new RowWriter(layout.Table.Name, layout.Columns, layout.Topic.Declaration);
+        try
+        {
+            DecideNotations();
+            if (layout.Station is not null && !layout.Columns.Any(column => column.Field.IsPerKey && column.HasLists))
+                gunColumns = [.. layout.Columns.Where(column => column.Field is { IsPerKey: true, Kind: FieldKind.Id })];
+            Sort(pipeline);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The Kafka topic of the records.</summary>
+    public string Topic => layout.Topic.Name;
+
+    /// <summary>The number of rows. It is an upper bound for the number of records.</summary>
+    public long Count => sorter.Count;
+
+    /// <summary>Reads and validates the whole table. The file is not needed afterwards.</summary>
+    public static TableRecords Read(PipelineConfiguration pipeline, InputFile file, FileFormat format, FileSettings settings) =>
+        new(pipeline, TableLayout.Of(pipeline, file, format, settings), settings);
+
+    public IEnumerable<RecordedLine> Records() => gunColumns.Length == 0 ? sorter.Read() : JoinGuns(sorter.Read());
+
+    public void Dispose()
+    {
+        sorter.Dispose();
+        writer.Dispose();
+    }
+
+    private void DecideNotations()
+    {
+        var columns = layout.Columns.ToArray();
+        foreach (var (line, cells) in Rows("checked"))
+            foreach (var column in columns) column.Observe(cells[column.Index], line);
+        var (point, comma) = (columns.Any(column => column.IsNumeric && column.Numbers.ShowsPoint),
+            columns.Any(column => column.IsNumeric && column.Numbers.ShowsComma));
+        foreach (var column in columns) column.Decide(point == comma ? null : point ? '.' : ',');
+    }
+
+    private void Sort(PipelineConfiguration pipeline)
+    {
+        var declared = layout.Topic.Declaration;
+        if (declared?.Scope == TopicScope.Global && writer.IsList)
+        {
+            // A global record replaces the previous one, so one record must hold the whole list.
+            if (layout.Table.Rows().Any()) sorter.Add(new RecordedLine(1, Topic, writer.Items(Rows("read").Select(row => row.Cells))));
+            return;
+        }
+
+        var zone = declared?.TimeZone ?? pipeline.TimeZone;
+        var isTimedByRecord = layout.Topic.IsSource || declared is { Grid.IsSampled: true };
+        var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
+        long? timeMs = null;
+        foreach (var (line, cells) in Rows("sorted"))
+        {
+            var station = layout.Station is { } column && cells[column.Index] is { Length: > 0 } id ? Encoding.UTF8.GetBytes(CsvText.WithoutFormula(id)) : null;
+            var record = new RecordedLine(line, Topic, gunColumns.Length == 0 ? writer.Item([cells]) : JsonSerializer.SerializeToUtf8Bytes(cells));
+            // A row with an invalid time stays next to the row before it, and becomes a dead letter.
+            if (isTimedByRecord && RecordDefaults.OwnTime(pipeline, Topic, record with { Value = writer.Item([cells]) }, split, items) is { } ownMs) timeMs = ownMs;
+            else if (layout.Time is { } time && time.Times.TryRead(cells[time.Index], out var parsed)) timeMs = parsed.ToUtcMs(zone);
+            else if (layout.Time is { } other && (declared?.TimeField is null || TableColumn.IsPlaceholder(cells[other.Index])))
+                throw other.Error(line, "the row has no valid time. Enter the time, or remove the row.");
+            sorter.Add(record with { Key = station, TimestampMs = timeMs }, timeMs ?? long.MinValue);
+        }
+    }
+
+    // The rows of a station's guns at one time form one item, as producers send it. A gun that appears again begins the next item.
+    private IEnumerable<RecordedLine> JoinGuns(IEnumerable<RecordedLine> rows)
+    {
+        List<(RecordedLine First, List<string[]> Rows)> items = [];
+        Dictionary<string, (List<string[]> Rows, HashSet<string> Guns)> open = new(StringComparer.Ordinal);
+        foreach (var row in rows)
+        {
+            if (items.Count > 0 && items[0].First.TimestampMs != row.TimestampMs)
+            {
+                foreach (var item in items) yield return Join(item.First, item.Rows);
+                items.Clear();
+                open.Clear();
+            }
+
+            var cells = JsonSerializer.Deserialize<string[]>(row.Value)!;
+            var (station, gun) = (cells[layout.Station!.Index], string.Join('\n', gunColumns.Select(column => cells[column.Index])));
+            if (!open.TryGetValue(station, out var current) || !current.Guns.Add(gun))
+            {
+                open[station] = current = ([], [gun]);
+                items.Add((row, current.Rows));
+            }
+
+            current.Rows.Add(cells);
+        }
+
+        foreach (var item in items) yield return Join(item.First, item.Rows);
+
+        RecordedLine Join(RecordedLine first, List<string[]> guns) => first with { Value = writer.Item([.. guns]) };
+    }
+
+    private IEnumerable<TableRow> Rows(string action)
+    {
+        var progress = ProgressLine.ForStderr(settings.Error);
+        var count = 0L;
+        var describe = () => string.Create(CultureInfo.InvariantCulture, $"{layout.Table.Name}: {count:N0} rows {action}");
+        try
+        {
+            foreach (var row in layout.Table.Rows())
+            {
+                settings.Cancellation.ThrowIfCancellationRequested();
+                if (++count % 1024 == 0) progress.Report(describe);
+                yield return row;
+            }
+        }
+        finally
+        {
+            progress.Clear();
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Tool.RecordFiles;
+
+/// <summary>Reads the times of a column. The column's other values decide whether <c>01/02/2024</c> begins with the day.</summary>
+/// <param name="givenDayFirst">The order that the user has specified. A year with two digits is accepted only with it.</param>
+internal sealed partial class TimeColumn(bool? givenDayFirst)
+{
+    private const int CharsMax = 64;
+
+    private (long Line, string Value)? dayFirst;
+    private (long Line, string Value)? monthFirst;
+    private (long Line, string Value)? undecided;
+
+    public bool HasTimes { get; private set; }
+
+    private bool? IsDayFirst => givenDayFirst ?? (dayFirst is null == monthFirst is null ? null : dayFirst is not null);
+
+    /// <summary>The reason why the order of day and month is unknown, or null if the order is known or not needed.</summary>
+    public (long Line, string Text)? Problem =>
+        dayFirst is { } day && monthFirst is { } month
+            ? (day.Line, $"\"{day.Value}\" begins with the day, but \"{month.Value}\" in line {month.Line} begins with the month. "
+                + "Write all dates as yyyy-MM-dd.")
+        : IsDayFirst is null && undecided is { } first
+            ? (first.Line, $"the date \"{first.Value}\" is ambiguous, and no other row shows whether the day or the month comes first. "
+                + "Pass --date-order day-first or --date-order month-first.")
+        : null;
+
+    public static bool LooksLikeTime(string cell) => Parse(cell, true, out _) || Parse(cell, false, out _) || ShortYear().IsMatch(cell);
+
+    /// <summary>Returns what the user can do about a cell that is not a time.</summary>
+    public static string Advice(string cell) =>
+        ShortYear().IsMatch(cell) ? "Its year has two digits. Pass --date-order day-first or --date-order month-first, or write the year with four digits."
+        : SerialDay().IsMatch(cell) ? "It looks like the day number of a spreadsheet. Format the column as yyyy-mm-dd hh:mm:ss and save the file again."
+        : $"Use {EventTime.Form}.";
+
+    /// <summary>Takes the evidence of a cell. Returns false if the cell is not a time.</summary>
+    public bool Observe(string cell, long line)
+    {
+        if (TryRead(cell, givenDayFirst, out _, out _)) return HasTimes = true;
+        if (givenDayFirst is not null) return false;
+        var (asDayFirst, asMonthFirst) = (Parse(cell, true, out var one), Parse(cell, false, out var other));
+        if (!asDayFirst && !asMonthFirst) return false;
+        if (!asMonthFirst) dayFirst ??= (line, cell);
+        else if (!asDayFirst) monthFirst ??= (line, cell);
+        else if (one != other) undecided ??= (line, cell);
+        return HasTimes = true;
+    }
+
+    public bool TryRead(string cell, out ParsedTime time) => TryRead(cell, IsDayFirst ?? true, out time, out _);
+
+    /// <summary>Returns the cell in a notation that nodes read without knowing the column. A cell that is not a time stays unchanged.</summary>
+    public string Normalize(string cell) =>
+        !TryRead(cell, IsDayFirst ?? true, out var time, out var isLocalNotation) || !isLocalNotation ? cell : Format(DateTime.UnixEpoch.AddMilliseconds(time.Ms), time.IsUtc);
+
+    public static string Format(DateTime time, bool isUtc) =>
+        time.ToString(isUtc ? "yyyy-MM-dd'T'HH:mm:ss.FFF'Z'" : "yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture);
+
+    private bool TryRead(string cell, bool? isDayFirst, out ParsedTime time, out bool isLocalNotation)
+    {
+        isLocalNotation = false;
+        if (Parse(cell, null, out time)) return true;
+        isLocalNotation = true;
+        return isDayFirst is not null && Parse(givenDayFirst is null ? cell : ShortYear().Replace(cell, "${date}20${year}"), isDayFirst, out time);
+    }
+
+    private static bool Parse(string cell, bool? isDayFirst, out ParsedTime time)
+    {
+        time = default;
+        if (cell.Length > CharsMax) return false;
+        Span<byte> json = stackalloc byte[3 * CharsMax + 2];
+        var length = Encoding.UTF8.GetBytes(cell, json[1..]);
+        json[0] = json[length + 1] = (byte)'"';
+        return !cell.AsSpan().ContainsAny('"', '\\') && EventTime.TryRead(json[..(length + 2)], isDayFirst, out time);
+    }
+
+    [GeneratedRegex(@"^(?<date>\d{1,2}[-/.](\d{1,2}|[A-Za-z]{3})[-/.])(?<year>\d\d)(?!\d)")]
+    private static partial Regex ShortYear();
+
+    [GeneratedRegex(@"^[3-6]\d{4}([.,]\d+)?$")]
+    private static partial Regex SerialDay();
+}
