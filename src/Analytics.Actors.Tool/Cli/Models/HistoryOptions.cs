@@ -1,39 +1,78 @@
+using System.Collections.Frozen;
 using System.CommandLine;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Cli.Topics;
 
 namespace Analytics.Actors.Tool.Cli.Models;
 
-/// <summary>The options that select the past records of an offline command.</summary>
+/// <summary>The options that select the past records of an offline command, from a file or from Kafka.</summary>
 internal sealed class HistoryOptions
 {
-    private readonly Option<string?> records = new("--records") { Description = "Read the records from this file.", HelpName = "FILE" };
+    private readonly Option<string?> records = new("--records") { Description = "Read the records from this file instead of Kafka.", HelpName = "FILE" };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly Option<string?> topic = CommandRoot.TopicOption();
-    private readonly Option<string?> pipelineFile = CommandRoot.PipelineOption();
+    private readonly TimeRangeOptions times = new("Use the module calls");
+    private readonly KafkaTarget.Options kafka;
 
     public HistoryOptions(Command command)
     {
-        foreach (var option in (Option[])[records, topic, encoding, pipelineFile]) command.Add(option);
+        foreach (var option in (Option[])[records, times.Since, times.Until, topic, encoding]) command.Add(option);
+        kafka = new KafkaTarget.Options(command);
     }
 
     /// <summary>Returns true if the command line selects records.</summary>
-    public bool IsGiven(ParseResult parse) => parse.GetValue(records) is not null;
+    public bool IsGiven(ParseResult parse) => (parse.GetValue(records) ?? parse.GetValue(times.Since)) is not null;
 
     /// <summary>Opens the records that the modules and their dependencies read.</summary>
     /// <exception cref="BadArgumentsException">A module is unknown, or the options select no records.</exception>
-    public Task<RecordHistory> OpenAsync(ParseResult parse, IReadOnlyList<string> modules, CancellationToken cancellation)
+    public async Task<RecordHistory> OpenAsync(ParseResult parse, IReadOnlyList<string> modules, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        var path = parse.GetValue(pipelineFile) ?? InputFiles.DefaultPipeline;
-        var file = parse.GetValue(records) ?? throw new BadArgumentsException("Pass --records FILE.");
-        return Task.FromResult(FileHistory.Open(
-            Select(InputFiles.Pipeline(path), modules), NodeConfiguration.CodeFor(path), file, parse.GetValue(encoding), parse.GetValue(topic)));
+        var nowMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+        if (parse.GetValue(records) is { } file) return OpenFile(parse, file, modules, nowMs);
+        if (!IsGiven(parse)) throw new BadArgumentsException("Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d.");
+        if (Array.Find([topic, encoding], option => parse.GetValue(option) is not null) is { } fileOption)
+            throw new BadArgumentsException($"{fileOption.Name} applies only to a file. Remove it, or add --records FILE.");
+
+        using var target = await kafka.FindAsync(parse, "analytics-history", cancellation).ConfigureAwait(false);
+        var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
+        var history = new KafkaHistory(target, nowMs, parse.InvocationConfiguration.Error);
+        return await history.OpenAsync(history.Select(modules), range.SinceMs!.Value, range.UntilMs, FrozenSet<string>.Empty, cancellation)
+            .ConfigureAwait(false);
     }
 
-    private static PipelineConfiguration Select(PipelineConfiguration pipeline, IReadOnlyList<string> modules) =>
-        modules.FirstOrDefault(name => !pipeline.Modules.ContainsKey(name)) is { } unknown
-            ? throw new BadArgumentsException($"The pipeline has no module {unknown}.{UsageErrors.DidYouMean(unknown, pipeline.Modules.Keys)}")
-            : OfflineModules.Only(pipeline, modules);
+    /// <exception cref="BadArgumentsException">The pipeline lacks one of the modules.</exception>
+    public static void RequireModules(PipelineConfiguration pipeline, IEnumerable<string> modules)
+    {
+        if (modules.FirstOrDefault(name => !pipeline.Modules.ContainsKey(name)) is { } unknown)
+            throw new BadArgumentsException($"The pipeline has no module {unknown}.{UsageErrors.DidYouMean(unknown, pipeline.Modules.Keys)}");
+    }
+
+    private RecordHistory OpenFile(ParseResult parse, string file, IReadOnlyList<string> modules, long nowMs)
+    {
+        var (pipeline, code) = kafka.LocalFiles(parse);
+        RequireModules(pipeline, modules);
+        var range = times.Read(parse, pipeline.TimeZone, nowMs);
+        var history = FileHistory.Open(OfflineModules.Only(pipeline, modules), code, file, parse.GetValue(encoding), parse.GetValue(topic));
+        return history with
+        {
+            FromMs = range.SinceMs ?? history.FromMs,
+            Lines = range.UntilMs is { } untilMs ? Before(history.Lines, untilMs) : history.Lines,
+        };
+    }
+
+    // A record behind the limit does not end the file, because its timestamp may be wrong.
+    private static IEnumerable<RecordedLine> Before(IEnumerable<RecordedLine> lines, long untilMs)
+    {
+        var isBefore = true;
+        foreach (var line in lines)
+        {
+            if (line is { IsRecord: true, TimestampMs: { } timestamp }) isBefore = RecordTimestamp.Read(timestamp) < untilMs;
+            if (isBefore) yield return line;
+        }
+    }
 }

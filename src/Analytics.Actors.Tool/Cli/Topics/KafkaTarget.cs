@@ -16,6 +16,15 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// <param name="Node">A client for a running node of this cluster; null if no node responds.</param>
 internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfiguration Pipeline, string Group, HttpClient? Node) : IDisposable
 {
+    /// <summary>The folders and interpreters in which this machine finds module code. They never come from a node.</summary>
+    public CodeOptions Code { get; init; } = new();
+
+    /// <summary>The version of <see cref="Pipeline"/> in the cluster, or 0 if the pipeline comes from a file.</summary>
+    public long PipelineVersion { get; init; }
+
+    /// <summary>The store id in the <c>aa-origin</c> header of the cluster's outputs, or null if no node responds.</summary>
+    public string? StoreId { get; init; }
+
     public void Dispose() => Node?.Dispose();
 
     /// <param name="all">The topics that there are.</param>
@@ -56,9 +65,31 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
         };
         private readonly Option<string> address = NodeClient.Address();
 
+        /// <summary>Adds the options to the command. An option of the same name that the command already has is used instead.</summary>
         public Options(Command command)
         {
-            foreach (var option in (Option[])[bootstrap, config, pipeline, address]) command.Add(option);
+            (bootstrap, config, pipeline, address) = (Shared(bootstrap), Shared(config), Shared(pipeline), Shared(address));
+
+            Option<T> Shared<T>(Option<T> option)
+            {
+                if (command.Options.OfType<Option<T>>().FirstOrDefault(other => other.Name == option.Name) is { } existing) return existing;
+                command.Add(option);
+                return option;
+            }
+        }
+
+        /// <summary>Returns the pipeline file and the code folders for a command that asks neither brokers nor nodes.</summary>
+        public (PipelineConfiguration Pipeline, CodeOptions Code) LocalFiles(ParseResult parse)
+        {
+            var reading = NodeConfiguration.ReadWith(parse.GetValue(pipeline), parse.GetValue(config), NodeConfiguration.ProcessEnvironment(), []);
+            if (reading.IsChosen)
+            {
+                var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+                return (InputFiles.Pipeline(options.Pipeline), options.Code);
+            }
+
+            var path = parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline;
+            return (InputFiles.Pipeline(path), NodeConfiguration.CodeFor(path));
         }
 
         /// <summary>The pipeline of a verb that asks neither brokers nor nodes.</summary>
@@ -70,7 +101,8 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
         {
             var environment = NodeConfiguration.ProcessEnvironment();
             var named = parse.GetValue(bootstrap);
-            var reading = NodeConfiguration.Read(parse.GetValue(config), environment, named is null ? [] : [$"kafka.bootstrapServers={named}"]);
+            var reading = NodeConfiguration.ReadWith(
+                parse.GetValue(pipeline), parse.GetValue(config), environment, named is null ? [] : [$"kafka.bootstrapServers={named}"]);
             var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
             // Somebody has chosen this configuration; the one that is taken by itself knows less than a node that runs.
             var isChosen = named is not null || reading.IsChosen;
@@ -84,11 +116,14 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             var kafka = options.ToKafkaClientOptions() with { BootstrapServers = servers, ClientId = client };
             await RequireAsync(kafka, cluster is not null && !isChosen ? $"the node at {http.BaseAddress}" : named is null ? reading.File : null, cancellation)
                 .ConfigureAwait(false);
-            var configured = parse.GetValue(pipeline) is { } file ? InputFiles.Pipeline(file)
-                : (isOurs ? await PipelineAsync(http, cancellation).ConfigureAwait(false) : null) ?? InputFiles.Pipeline(options.Pipeline);
+            var deployed = isOurs && parse.GetValue(pipeline) is null ? await PipelineAsync(http, cancellation).ConfigureAwait(false) : null;
+            var configured = deployed?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
             var group = isOurs ? cluster!["group"]!.ToString() : options.Group;
             if (!isOurs) http.Dispose();
-            return new KafkaTarget(kafka, configured, group, isOurs ? http : null);
+            return new KafkaTarget(kafka, configured, group, isOurs ? http : null)
+            {
+                Code = options.Code, PipelineVersion = deployed?.Version ?? 0, StoreId = isOurs ? cluster!["store_id"]?.ToString() : null,
+            };
         }
 
         /// <summary>Names of the pipeline that a node on this machine runs, if one answers at once; else of the file that a node would take.</summary>
@@ -97,7 +132,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             try
             {
                 using var http = NodeClient.Connect(NodeClient.DefaultAddress, CompletionLimit);
-                return [.. namesOf(PipelineAsync(http, CancellationToken.None).GetAwaiter().GetResult() ?? InputFiles.Pipeline(null))
+                return [.. namesOf(PipelineAsync(http, CancellationToken.None).GetAwaiter().GetResult()?.Pipeline ?? InputFiles.Pipeline(null))
                     .Select(name => new CompletionItem(name))];
             }
             catch (BadArgumentsException)
@@ -106,9 +141,10 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             }
         }
 
-        private static async Task<PipelineConfiguration?> PipelineAsync(HttpClient http, CancellationToken cancellation) =>
-            (await AskAsync(http, "config", cancellation).ConfigureAwait(false))?["text"]?.ToString() is { } text
-            ? PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the node's pipeline").Configuration
+        private static async Task<(PipelineConfiguration Pipeline, long Version)?> PipelineAsync(HttpClient http, CancellationToken cancellation) =>
+            await AskAsync(http, "config", cancellation).ConfigureAwait(false) is { } shown && shown["text"]?.ToString() is { } text
+            && PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the node's pipeline").Configuration is { } deployed
+            ? (deployed, (long?)shown["version"] ?? 0)
             : null;
 
         /// <summary>What a node's API says; null where no node answers, or none that tells this.</summary>
