@@ -2,7 +2,6 @@ using System.Globalization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Terminal;
 
@@ -29,7 +28,7 @@ internal static class OfflineRun
             foreach (var line in history.Lines)
             {
                 cancellation.ThrowIfCancellationRequested();
-                var timeMs = line.ClockMs ?? (line.TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None);
+                var timeMs = line.ClockMs;
                 runner ??= new OfflineRunner(history.Pipeline, summary.Watch(new GuardedObserver(observer, cancellation)), Math.Max(0, timeMs));
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
