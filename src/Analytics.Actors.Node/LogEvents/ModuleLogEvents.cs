@@ -16,6 +16,9 @@ internal static partial class ModuleLogEvents
         EventName = "ModuleLoaded")]
     public static partial void ModuleLoaded(this ILogger logger, string module, string version, string? python, int process);
 
+    [LoggerMessage(40, LogLevel.Information, "ModuleLoaded: Module {Module} {Version} was loaded from its assembly.", EventName = "ModuleLoaded")]
+    public static partial void ModuleAssemblyLoaded(this ILogger logger, string module, string version);
+
     [LoggerMessage(41, LogLevel.Information, "ModuleOutput: Module {Module} (process {Process}) printed: {Line}", EventName = "ModuleOutput")]
     public static partial void ModuleOutput(this ILogger logger, string module, int process, string line);
 

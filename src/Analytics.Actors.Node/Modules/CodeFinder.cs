@@ -34,6 +34,49 @@ internal static partial class CodeFinder
         throw new ModuleLoadException($"{names[0]} was not found in {where}");
     }
 
+    /// <summary>Returns the paths of a module's <c>files</c> by their names in the pipeline.</summary>
+    /// <param name="codeFile">The file of the module's code. The names are relative to its folder.</param>
+    /// <exception cref="ModuleLoadException">A file does not exist, or is outside the allowed folders.</exception>
+    public static IReadOnlyDictionary<string, string> FindDataFiles(IReadOnlyList<string> names, string codeFile, CodeOptions options)
+    {
+        var found = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var name in names)
+        {
+            if (Path.IsPathRooted(name) || name.Contains('\0', StringComparison.Ordinal))
+                throw new ModuleLoadException($"files: \"{name}\" must be a path relative to the folder of {codeFile}");
+            var path = DataFilePath(name, codeFile);
+            if (!options.Folders.Append(Shipped).Any(folder => IsBelow(path, folder)))
+                throw new ModuleLoadException(
+                    $"files: \"{name}\" is outside the allowed folders (code.folders in the node configuration). Move the file next to {codeFile}");
+            if (Directory.Exists(path)) throw new ModuleLoadException($"files: \"{name}\" is a folder ({path}). List each file that the module reads");
+            if (!File.Exists(path))
+                throw new ModuleLoadException($"files: \"{name}\" was not found at {path}. Copy the file there on every node, or remove it from \"files\"");
+            found[name] = path;
+        }
+
+        return found;
+    }
+
+    /// <summary>Returns the paths at which the data files of these modules are expected, whether they exist or not.</summary>
+    public static IReadOnlyList<string> ExpectedDataFiles(IEnumerable<ModuleConfiguration> modules, CodeOptions options)
+    {
+        List<string> paths = [];
+        foreach (var module in modules.Where(module => module is { Code: not null, Files.Count: > 0 }))
+        {
+            try
+            {
+                var codeFile = FindFile(module.Code!, options).File;
+                paths.AddRange(module.Files.Select(name => DataFilePath(name, codeFile)));
+            }
+            catch (Exception wrong) when (wrong is ModuleLoadException or ArgumentException)
+            {
+                // Loading the module reports the problem.
+            }
+        }
+
+        return paths;
+    }
+
     /// <summary>The interpreter that runs a module.</summary>
     /// <param name="wanted">One that the node allows, by its path or its last name, or a virtual environment below an allowed folder; null: the first.</param>
     /// <exception cref="ModuleLoadException">It is not allowed, or not there.</exception>
@@ -83,6 +126,10 @@ internal static partial class CodeFinder
             }
         }
     }
+
+    private static string DataFilePath(string name, string codeFile) => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(codeFile)!, name));
+
+    private static bool IsBelow(string path, string folder) => Path.GetRelativePath(folder, path).Split(Path.DirectorySeparatorChar)[0] != "..";
 
     [GeneratedRegex(@"^\$\{([A-Za-z_][A-Za-z0-9_]*)\}\z")]
     private static partial Regex VariableForm();

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
@@ -74,10 +75,10 @@ internal sealed class ModuleLoader(
         {
             // Who ordered it hears why it does not load; what runs is well meanwhile.
             var isLoaded = false;
-            var made = Create(module, codeTables, text =>
+            var made = await CreateAsync(module, codeTables, text =>
             {
                 if (isLoaded) warn(text);
-            });
+            }).ConfigureAwait(false);
             if (made is PythonModule python && await python.Workers.LoadAsync().ConfigureAwait(false) is { } problem)
             {
                 await python.DisposeAsync().ConfigureAwait(false);
@@ -85,6 +86,7 @@ internal sealed class ModuleLoader(
             }
 
             isLoaded = true;
+            if (made is VersionedModule loaded) logger.ModuleAssemblyLoaded(name, loaded.Version);
             lock (gate)
             {
                 // Another version of the pipeline may have come meanwhile.
@@ -123,20 +125,27 @@ internal sealed class ModuleLoader(
 
     // What its processes were told when they began.
     private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other) =>
-        (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool);
+        (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files);
 
     private async Task<string?> CheckAsync(ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables)
     {
+        bool isRunning;
         lock (gate)
         {
-            if (modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module)
-                && known.Module is PythonModule { Workers.Status: { Failure: null, Version: not null } })
-                return null;
+            isRunning = modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module) && IsSame(codeTables, tables)
+                && known.Module is PythonModule { Workers.Status: { Failure: null, Version: not null } };
         }
 
         try
         {
-            if (Create(module, tables, _ => { }) is not PythonModule python) return null;
+            if (isRunning)
+            {
+                // The module keeps its processes, but it needs its data files to start another one.
+                if (module.Files.Count > 0) CodeFinder.FindDataFiles(module.Files, CodeFinder.FindFile(module.Code!, code).File, code);
+                return null;
+            }
+
+            if (await CreateAsync(module, tables, _ => { }).ConfigureAwait(false) is not PythonModule python) return null;
             await using (python.ConfigureAwait(false)) return await python.Workers.LoadAsync().ConfigureAwait(false);
         }
         catch (ModuleLoadException wrong)
@@ -149,7 +158,8 @@ internal sealed class ModuleLoader(
     {
         try
         {
-            var made = Create(module, codeTables, warn);
+            var made = CreateAsync(module, codeTables, warn).GetAwaiter().GetResult();
+            if (made is VersionedModule loaded) logger.ModuleAssemblyLoaded(module.Name, loaded.Version);
             if (made is PythonModule python) _ = python.Workers.LoadAsync();
             return made;
         }
@@ -160,15 +170,33 @@ internal sealed class ModuleLoader(
         }
     }
 
-    private IModule Create(ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> tell)
+    private async Task<IModule> CreateAsync(
+        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> tell)
     {
         var (folder, file) = CodeFinder.FindFile(module.Code!, code);
+        var files = CodeFinder.FindDataFiles(module.Files, file, code);
         var settings = CodeFinder.FillIn(module.Settings, code);
-        return module.Code!.Language == ModuleLanguage.CSharp
-            ? ModuleAssembly.Create(file, module.Code.Name, settings, tables)
-            : new PythonModule(
-                module, new PythonCode(CodeFinder.FindPython(module.Python, code), folder, settings, tables), limitsOf(module.Pool),
-                new WorkerLog(module.Name, logger, tell, time), time);
+        if (module.Code!.Language == ModuleLanguage.Python)
+        {
+            var python = new PythonCode(CodeFinder.FindPython(module.Python, code), folder, settings, tables)
+            {
+                Files = files, Declaration = ModuleVersions.Declaration(module),
+            };
+            return new PythonModule(module, python, limitsOf(module.Pool), new WorkerLog(module.Name, logger, tell, time), time);
+        }
+
+        // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
+        var creation = Task.Factory.StartNew(
+            () => ModuleVersions.Create(module, files, () => ModuleAssembly.Create(file, module.Code.Name, settings, tables)),
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        try
+        {
+            return await creation.WaitAsync(WorkerGroup.StartLimit, time).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw new ModuleLoadException($"the constructor of {module.Code.Name} did not return within {WorkerGroup.StartLimit.TotalSeconds:0} s");
+        }
     }
 
     private void Retire(IModule? module)

@@ -13,10 +13,26 @@ internal sealed class SampleModule(string name, string type, IReadOnlyDictionary
     private readonly Lazy<IModule> module = new(() =>
     {
         var code = new ModuleCode(ModuleLanguage.CSharp, "Analytics.Actors.Samples.dll", $"Analytics.Actors.Samples.{type}");
-        return ModuleAssembly.Create(CodeFinder.FindFile(code, new CodeOptions()).File, code.Name, null, codeTables);
+        return ModuleVersions.WithVersion(ModuleAssembly.Create(CodeFinder.FindFile(code, new CodeOptions()).File, code.Name, null, codeTables));
     });
 
     public string Name => name;
+
+    /// <summary>The module's version, or null if the module cannot be loaded. Reading it loads the module.</summary>
+    public string? Version
+    {
+        get
+        {
+            try
+            {
+                return ((VersionedModule)module.Value).Version;
+            }
+            catch (ModuleLoadException)
+            {
+                return null;
+            }
+        }
+    }
 
     public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) => module.Value.CallAsync(input, cancellation);
 }

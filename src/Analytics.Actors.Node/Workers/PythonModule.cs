@@ -11,7 +11,14 @@ namespace Analytics.Actors.Node.Workers;
 /// <param name="Folder">The root folder for imports.</param>
 /// <param name="Settings">A JSON object that may contain secrets, or null if there are no settings.</param>
 /// <param name="Tables">The pipeline's code tables. A declared setting that has the name of a table and no value receives that table.</param>
-internal sealed record PythonCode(string Interpreter, string Folder, string? Settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Tables);
+internal sealed record PythonCode(string Interpreter, string Folder, string? Settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> Tables)
+{
+    /// <summary>The paths of the module's data files, by their names in the pipeline.</summary>
+    public IReadOnlyDictionary<string, string> Files { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>The part of the version that comes from the pipeline. It contains no secrets.</summary>
+    public string Declaration { get; init; } = "";
+}
 
 /// <summary>A Python module. Its calls run in dedicated worker processes.</summary>
 internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
@@ -21,17 +28,8 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
     public PythonModule(ModuleConfiguration module, PythonCode code, WorkerLimits limits, WorkerLog log, TimeProvider time)
     {
         this.module = module;
-        var definition = new JsonObject
-        {
-            ["place"] = module.Code!.Location,
-            ["name"] = module.Code.Name,
-            ["folders"] = new JsonArray(code.Folder),
-            ["settings"] = code.Settings is { } settings ? JsonNode.Parse(settings) : null,
-            ["tables"] = JsonSerializer.SerializeToNode(code.Tables),
-            ["threads"] = limits.Threads,
-        };
-        var told = System.Text.Encoding.UTF8.GetBytes(definition.ToJsonString());
-        Workers = new WorkerGroup(limits, listener => new WorkerProcess(Start(code.Interpreter), told, listener), log, time, () => WorkerProcess.MemoryShare);
+        Workers = new WorkerGroup(
+            limits, listener => new WorkerProcess(Start(code.Interpreter), Define(code, limits.Threads), listener), log, time, () => WorkerProcess.MemoryShare);
     }
 
     public string Name => module.Name;
@@ -50,7 +48,7 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
         {
             if (answer.Outcome is not { } outcome) return;
             if (outcome.Kind is CallOutcomeKind.Error or CallOutcomeKind.Timeout) result.TrySetException(new ModuleCallException(outcome.Reason));
-            else result.TrySetResult(outcome.Kind == CallOutcomeKind.Nothing ? ModuleResult.NoResult(outcome.Reason) : ModuleResult.FromJson(outcome.Json));
+            else result.TrySetResult(ResultOf(outcome));
         });
         return new ValueTask<ModuleResult>(AnsweredAsync());
 
@@ -62,6 +60,26 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => Workers.DisposeAsync();
+
+    private static ModuleResult ResultOf(in CallOutcome outcome)
+    {
+        var result = outcome.Kind == CallOutcomeKind.Nothing ? ModuleResult.NoResult(outcome.Reason) : ModuleResult.FromJson(outcome.Json);
+        return (outcome.State.IsEmpty ? result : result.WithState(outcome.State)) with { Version = outcome.Version };
+    }
+
+    private byte[] Define(PythonCode code, int threads) => System.Text.Encoding.UTF8.GetBytes(new JsonObject
+    {
+        ["place"] = module.Code!.Location,
+        ["name"] = module.Code.Name,
+        ["folders"] = new JsonArray(code.Folder),
+        ["settings"] = code.Settings is { } settings ? JsonNode.Parse(settings) : null,
+        ["tables"] = JsonSerializer.SerializeToNode(code.Tables),
+        ["threads"] = threads,
+        ["files"] = JsonSerializer.SerializeToNode(code.Files),
+        ["declaration"] = code.Declaration,
+        ["sources"] = JsonSerializer.SerializeToNode(Workers.PinnedSources),
+        ["stateBytesMax"] = ModuleResult.StateBytesMax,
+    }.ToJsonString());
 
     private ProcessStartInfo Start(string interpreter)
     {

@@ -10,9 +10,13 @@ internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryByte
 
 /// <summary>The status of a module's worker processes.</summary>
 /// <param name="Failure">The reason why no worker can run, or null if workers can run.</param>
-/// <param name="Version">The version that the code declares, or a value derived from its file.</param>
+/// <param name="Version">The version that the newest process has loaded.</param>
 /// <param name="Notes">Recent worker events that may interest an operator.</param>
-internal sealed record WorkerStatus(IReadOnlyList<int> Processes, string? Failure, string? Version, IReadOnlyList<string> Notes);
+internal sealed record WorkerStatus(IReadOnlyList<int> Processes, string? Failure, string? Version, IReadOnlyList<string> Notes)
+{
+    /// <summary>The versions of the running processes. There are several if a process started after a data file was replaced.</summary>
+    public IReadOnlyList<string> Versions { get; init; } = [];
+}
 
 /// <summary>
 /// Manages the worker processes of one module. It queues calls, dispatches them to processes, and starts and replaces the processes. Modules never
@@ -71,8 +75,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private uint lastNumber;
     private long memorySeenAt;
     private long? behindSince;
-    private string? version;
+    private LoadedCode? code;
     private string? failure;
+    private bool isLoadFailure;
     private int failures;
     private int deaths;
     private long pausedAt;
@@ -92,9 +97,30 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     {
         get
         {
-            lock (gate) return new WorkerStatus([.. slots.Select(slot => slot.Worker.ProcessId).Where(id => id > 0)], failure, version, log.Notes);
+            lock (gate)
+            {
+                var reason = isLoadFailure && HasReadyProcess ? null : failure;
+                return new WorkerStatus([.. slots.Select(slot => slot.Worker.ProcessId).Where(id => id > 0)], reason, code?.Version, log.Notes)
+                {
+                    Versions = [.. slots.Select(slot => slot.Version).OfType<string>().Distinct()],
+                };
+            }
         }
     }
+
+    /// <summary>
+    /// The sources that the next process must run, or null if it reads the files. While no process can run, the attempts alternate between both,
+    /// because either the loaded code or the files may be broken.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? PinnedSources
+    {
+        get
+        {
+            lock (gate) return failure is not null && !HasReadyProcess && failures % 2 == 0 ? null : code?.Sources;
+        }
+    }
+
+    private bool HasReadyProcess => slots.Exists(slot => slot.IsReady);
 
     public IReadOnlyList<ScheduledCall> Running
     {
@@ -215,7 +241,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                     case WorkerReply.Ready:
                         slot.IsReady = true;
                         failure = null;
-                        version = log.Ready(worker.ProcessId, message.Payload);
+                        var ready = LoadedCode.Parse(message.Payload);
+                        log.Ready(worker.ProcessId, ready, code);
+                        (code, slot.Version) = (ready, ready.Version);
                         loaded.TrySetResult(null);
                         behindSince = null;
                         break;
@@ -304,10 +332,12 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
 
         failure = slot.Reason ?? $"its worker processes keep crashing: {how}";
+        isLoadFailure = !slot.IsReady;
         failures++;
         pausedAt = time.GetTimestamp();
         loaded.TrySetResult(failure);
-        log.Unavailable(failure, Pause);
+        if (isLoadFailure && HasReadyProcess) log.CannotGrow(failure);
+        else log.Unavailable(failure, Pause);
     }
 
     private TimeSpan Pause => TimeSpan.FromTicks(Math.Min(MaxPause.Ticks, MinPause.Ticks << Math.Min(failures - 1, 10)));
@@ -318,12 +348,14 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         var ms = message.Ran.TotalMilliseconds;
         averageMs = double.IsInfinity(averageMs) ? ms : averageMs + ((ms - averageMs) / 16);
         slot.IsAlone = slot.IsRecalled = false;
-        (deaths, failures) = (0, 0);
+        deaths = 0;
+        // Outcomes of the running processes must not shorten the pause between attempts to start another one.
+        if (failure is null || !isLoadFailure) failures = 0;
         // Code that was asked to end may raise for that.
         call.End(
             message.Kind == WorkerReply.Error
                 ? new CallOutcome(CallOutcomeKind.Error, default, call.IsTimedOut ? "" : log.Raised(message.Payload))
-                : CallOutcome.Of(message.ToResult()),
+                : CallOutcome.Of(message.ToResult() with { Version = slot.Version }),
             message.Ran);
         if (slot is { LeavesSince: not null, Calls.Count: 0 }) End(slot);
     }
@@ -524,6 +556,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         /// <summary>The maximum number of calls that the process may hold in the current dispatch.</summary>
         public int Most { get; set; }
         public bool IsReady { get; set; }
+
+        /// <summary>The version that the process has loaded, or null while it is loading.</summary>
+        public string? Version { get; set; }
 
         /// <summary>Why it does not get ready.</summary>
         public string? Reason { get; set; }

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.Extensions.Logging;
 
@@ -30,14 +29,24 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         }
     }
 
-    /// <returns>The version of the code.</returns>
-    public string Ready(int process, byte[] payload)
+    /// <param name="previous">The code of the module's previous process, or null for its first process.</param>
+    public void Ready(int process, LoadedCode code, LoadedCode? previous)
     {
-        using var said = JsonDocument.Parse(payload);
-        var version = said.RootElement.GetProperty("version").GetString()!;
-        logger.ModuleLoaded(module, version, said.RootElement.GetProperty("python").GetString(), process);
-        return version;
+        logger.ModuleLoaded(module, code.Label is null ? code.Version : $"{code.Version} ({code.Label})", code.Python, process);
+        if (previous is null)
+        {
+            foreach (var hint in code.Hints ?? []) Note(hint, true, $"In module {module}, {hint}.");
+        }
+        else if (previous.Version != code.Version)
+        {
+            Note("version", true,
+                $"Worker process {process} of module {module} loaded version {code.Version} instead of {previous.Version}, because files have changed. "
+                + $"To run one version in all processes, run: analytics modules reload {module}");
+        }
     }
+
+    public void CannotGrow(string reason) =>
+        Note("grow", true, $"Module {module} cannot start another worker process, and continues with its running processes. Cause: {reason}");
 
     /// <summary>One line for whoever asked; the traceback goes to the log, each once in a while.</summary>
     public string Raised(byte[] payload)

@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Node.Workers;
 
-/// <summary>The type of a message from a node to a worker. The values must match analytics_actors/worker.py.</summary>
+/// <summary>The type of a message from a node to a worker. The values must match analytics_actors/protocol.py.</summary>
 internal enum WorkerRequest : byte { Define, Call, Cancel, Recall, TracedCall }
 
 /// <summary>The type of a message from a worker to its node.</summary>
@@ -23,19 +23,28 @@ internal readonly record struct WorkerTask(
 /// <param name="Ran">The call's duration. The worker reports it because calls whose outcomes arrive together finished at different times.</param>
 internal readonly record struct WorkerMessage(WorkerReply Kind, uint Number, byte[] Payload, TimeSpan Ran = default)
 {
+    /// <summary>The module's new private state. Empty if the call did not change it.</summary>
+    public ReadOnlyMemory<byte> State { get; init; }
+
     /// <summary>Returns what the module returned. The payload of <see cref="WorkerReply.Nothing"/> is the module's reason, and may be empty.</summary>
-    public ModuleResult ToResult() =>
-        Kind == WorkerReply.Nothing && Payload.Length > 0 ? ModuleResult.NoResult(Encoding.UTF8.GetString(Payload)) : ModuleResult.FromJson(Payload);
+    public ModuleResult ToResult()
+    {
+        var hasReason = Kind == WorkerReply.Nothing && Payload.Length > 0;
+        var result = hasReason ? ModuleResult.NoResult(Encoding.UTF8.GetString(Payload)) : ModuleResult.FromJson(Payload);
+        return State.IsEmpty ? result : result.WithState(State);
+    }
 }
 
 /// <summary>
 /// Encodes and decodes the messages on a worker's pipes. The header has the message type (1 byte), the call number, the call's duration in
-/// microseconds (only in messages from a worker) and the payload length. Each number is 4 bytes, little-endian.
+/// microseconds (only in messages from a worker) and the payload length. Each number is 4 bytes, little-endian. If the type has the flag
+/// <see cref="HasState"/>, the payload begins with the length and the bytes of the private state.
 /// </summary>
 internal static class WorkerMessages
 {
     private const int HeaderBytes = 9;
     private const int ReplyHeaderBytes = 13;
+    private const byte HasState = 0x80;
 
     // No result may be larger than a record, whose limit is a setting; this one only tells a broken stream from a long one.
     private const int PayloadMax = 1_100_000_000;
@@ -46,12 +55,20 @@ internal static class WorkerMessages
         var begin = buffer.WrittenCount;
         buffer.GetSpan(HeaderBytes)[..HeaderBytes].Clear();
         buffer.Advance(HeaderBytes);
+        var state = task.Input is null ? default : task.Input.State.Span;
+        if (!state.IsEmpty)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(buffer.GetSpan(sizeof(int)), state.Length);
+            buffer.Advance(sizeof(int));
+            buffer.Write(state);
+        }
+
         if (task.Definition is { } definition) buffer.Write(definition);
         if (task.TraceParent is { } trace) Encoding.ASCII.GetBytes(trace, buffer);
         if (task.Input is { } input) Write(input, buffer);
         // How long it is only shows when it is written.
         var header = MemoryMarshal.AsMemory(buffer.WrittenMemory).Span[begin..];
-        header[0] = (byte)task.Kind;
+        header[0] = (byte)((byte)task.Kind | (state.IsEmpty ? 0 : HasState));
         BinaryPrimitives.WriteUInt32LittleEndian(header[1..], task.Number);
         BinaryPrimitives.WriteInt32LittleEndian(header[5..], buffer.WrittenCount - begin - HeaderBytes);
     }
@@ -80,14 +97,10 @@ internal static class WorkerMessages
             {
                 var header = buffer.AsSpan(begin);
                 var length = BinaryPrimitives.ReadUInt32LittleEndian(header[9..]);
-                if (header[0] > (byte)WorkerReply.Forked || length > PayloadMax)
-                    throw new InvalidDataException("the worker wrote an invalid message to its pipe");
+                if ((header[0] & ~HasState) > (byte)WorkerReply.Forked || length > PayloadMax) throw Invalid();
                 needed = ReplyHeaderBytes + (int)length;
                 if (end - begin < needed) break;
-                messages.Add(
-                    new WorkerMessage((WorkerReply)header[0], BinaryPrimitives.ReadUInt32LittleEndian(header[1..]),
-                        header.Slice(ReplyHeaderBytes, (int)length).ToArray(),
-                        TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(header[5..]))));
+                messages.Add(Decode(header[..needed]));
                 begin += needed;
                 needed = ReplyHeaderBytes;
             }
@@ -110,4 +123,22 @@ internal static class WorkerMessages
             (begin, end) = (0, rest);
         }
     }
+
+    private static WorkerMessage Decode(ReadOnlySpan<byte> message)
+    {
+        var payload = message[ReplyHeaderBytes..];
+        byte[]? state = null;
+        if ((message[0] & HasState) != 0)
+        {
+            if (!BinaryPrimitives.TryReadInt32LittleEndian(payload, out var length) || length < 0 || length > payload.Length - sizeof(int)) throw Invalid();
+            state = payload.Slice(sizeof(int), length).ToArray();
+            payload = payload[(sizeof(int) + length)..];
+        }
+
+        var ran = TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(message[5..]));
+        var number = BinaryPrimitives.ReadUInt32LittleEndian(message[1..]);
+        return new WorkerMessage((WorkerReply)(message[0] & ~HasState), number, payload.ToArray(), ran) { State = state };
+    }
+
+    private static InvalidDataException Invalid() => new("the worker wrote an invalid message to its pipe");
 }

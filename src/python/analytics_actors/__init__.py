@@ -10,7 +10,8 @@ A module is a function of one station::
 
 It may be ``async``. It returns a JSON object (a dict, a dataclass; values of numpy and pandas included), or for no
 result ``NoResult("reason")`` or None; raising is an error, which is retried. A third parameter named ``settings`` gets the module's settings of the
-pipeline file; where it is annotated with a dataclass, they are checked against that.
+pipeline file; where it is annotated with a dataclass, they are checked against that. A parameter named ``state`` gets the
+station's private state: see ``State``. A function ``load(settings)`` in the same file runs once in each process, before the first call.
 
 None of this package is needed at run time: the node brings its own. It is for editors, type checkers and tests.
 """
@@ -19,10 +20,14 @@ from __future__ import annotations
 
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Any, Dict, List, Optional, TypedDict
+from typing import Annotated, Any, Dict, List, Optional, TypedDict
 
-__all__ = ["DataQuality", "ModuleInput", "NoResult", "traceparent"]
+__all__ = ["DataQuality", "ModuleInput", "NoResult", "State", "traceparent"]
 __version__ = "0.1.0"
+
+#: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.
+#: A parameter ``state`` that has a default value receives the state only if it has this annotation.
+State = Annotated[Dict[str, Any], "analytics_actors.State"]
 
 _traceparent: "ContextVar[Optional[str]]" = ContextVar("traceparent", default=None)
 

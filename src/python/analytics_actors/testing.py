@@ -6,14 +6,17 @@ The windows are made by the program ``analytics``, as a node makes them. It is l
 
 from __future__ import annotations
 
+import inspect
 import json
 import os
 import shutil
 import subprocess
 from pathlib import Path
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Tuple, Union
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple, Union
 
-__all__ = ["Run", "run"]
+from .state import encode_state, read_state
+
+__all__ = ["Run", "call", "run"]
 
 Records = Union[str, "os.PathLike[str]", Iterable[Mapping[str, Any]]]
 
@@ -72,6 +75,23 @@ def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-co
     if done.returncode != 0:
         raise RuntimeError(f"{program} trace failed: {done.stderr.strip()}")
     return Run([json.loads(line) for line in done.stdout.splitlines()])
+
+
+def call(function: Callable[..., Any], station_id: str, module_input: Mapping[str, Any], state: Dict[str, Any], **keywords: Any) -> Any:
+    """Call a module that has a ``state`` parameter as a node does, and return what it returns.
+
+    ``state`` is updated in place with the JSON form that the next call would receive. It is unchanged if the module raises an exception.
+    """
+    attempt = read_state(encode_state(state))
+    returned = function(station_id, module_input, state=attempt, **keywords)
+    if inspect.iscoroutine(returned):
+        import asyncio
+
+        returned = asyncio.run(returned)
+    saved = read_state(encode_state(attempt))
+    state.clear()
+    state.update(saved)
+    return returned
 
 
 def _whole(record: Mapping[str, Any], number: int) -> Mapping[str, Any]:

@@ -11,11 +11,8 @@ It ends with its standard input: also when the node was killed.
 from __future__ import annotations
 
 import collections
-import importlib
-import inspect
 import json
 import os
-import pickle
 import queue
 import signal
 import struct
@@ -23,32 +20,23 @@ import sys
 import threading
 import time
 import traceback
-import zlib
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Dict, List, Optional, Tuple
 
 from . import _traceparent
-from .results import to_reply
-from .settings import SettingsError, build, declared
+from .loading import Call, load_module
+from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
 
 HEADER = struct.Struct("<BII")
 
 # An answer also tells for how many microseconds its call ran.
 ANSWER = struct.Struct("<BIII")
 
-# From the node.
-DEFINE, CALL, CANCEL, RECALL, TRACED_CALL = range(5)
-
 # What stands before the input of a call that is of a trace.
 TRACEPARENT_BYTES = 55
-
-# To the node.
-READY, FAILED, RESULT, NOTHING, ERROR, RETURNED, FORKED = range(7)
 
 MICROSECONDS_MAX = 0xFFFFFFFF
 TRACEBACK_MAX = 16_000
 END_LIMIT_SECONDS = 5.0
-
-Call = Callable[[bytes], Any]
 
 
 class Channel:
@@ -115,13 +103,13 @@ class Threads:
 
     def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int) -> None:
         self._channel, self._call, self._folders = channel, call, folders
-        self._waiting: "queue.SimpleQueue[Tuple[int, bytes, Optional[str]]]" = queue.SimpleQueue()
+        self._waiting: "queue.SimpleQueue[Tuple[int, bytes, bytes, Optional[str]]]" = queue.SimpleQueue()
         self.running = 0
         for number in range(threads):
             threading.Thread(target=self._work, name=f"call-{number}", daemon=True).start()
 
-    def begin(self, number: int, payload: bytes, trace: Optional[str] = None) -> None:
-        self._waiting.put((number, payload, trace))
+    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
+        self._waiting.put((number, payload, state, trace))
 
     def cancel(self, number: int) -> None:
         """A thread cannot be stopped: the node ends the process where the call does not end by itself."""
@@ -137,29 +125,29 @@ class Threads:
     def _work(self) -> None:
         take, call, write, clock = self._waiting.get, self._call, self._channel.write, time.perf_counter
         while True:
-            number, payload, trace = take()
+            number, payload, state, trace = take()
             _traceparent.set(trace)
             self.running += 1
             begun = clock()
             try:
-                has_result, reply = to_reply(call(payload))
+                kind, reply = encode_reply(call(payload, state))
             except BaseException as failure:
                 write(ERROR, number, describe(failure, self._folders), clock() - begun)
             else:
-                write(RESULT if has_result else NOTHING, number, reply, clock() - begun)
+                write(kind, number, reply, clock() - begun)
             self.running -= 1
 
 
 class Coroutines:
     """The same for an async function, on one event loop; its calls can be cancelled."""
 
-    def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int) -> None:
+    def __init__(self, channel: Channel, call: Call, folders: List[str], threads: int, loop: Any = None) -> None:
         # It takes a while to import, and most modules do not need it.
         import asyncio
 
         self._channel, self._call, self._folders, self._limit = channel, call, folders, threads
-        self._loop = asyncio.new_event_loop()
-        self._waiting: "collections.deque[Tuple[int, bytes, Optional[str]]]" = collections.deque()
+        self._loop = loop or asyncio.new_event_loop()
+        self._waiting: "collections.deque[Tuple[int, bytes, bytes, Optional[str]]]" = collections.deque()
         self._is_told = False
         self._tasks: Dict[int, Any] = {}
         threading.Thread(target=self._loop.run_forever, name="calls", daemon=True).start()
@@ -168,8 +156,8 @@ class Coroutines:
     def running(self) -> int:
         return len(self._tasks)
 
-    def begin(self, number: int, payload: bytes, trace: Optional[str] = None) -> None:
-        self._waiting.append((number, payload, trace))
+    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
+        self._waiting.append((number, payload, state, trace))
         # Waking the loop costs more than a short call: once for all that come together.
         if not self._is_told:
             self._is_told = True
@@ -184,22 +172,22 @@ class Coroutines:
     def _next(self) -> None:
         self._is_told = False
         while self._waiting and len(self._tasks) < self._limit:
-            number, payload, trace = self._waiting.popleft()
-            self._tasks[number] = self._loop.create_task(self._run(number, payload, trace))
+            number, payload, state, trace = self._waiting.popleft()
+            self._tasks[number] = self._loop.create_task(self._run(number, payload, state, trace))
 
     def _return(self) -> None:
         while self._waiting:
             self._channel.write(RETURNED, self._waiting.popleft()[0])
 
-    async def _run(self, number: int, payload: bytes, trace: Optional[str]) -> None:
+    async def _run(self, number: int, payload: bytes, state: bytes, trace: Optional[str]) -> None:
         _traceparent.set(trace)
         begun = time.perf_counter()
         try:
-            has_result, reply = to_reply(await self._call(payload))
+            kind, reply = encode_reply(await self._call(payload, state))
         except BaseException as failure:
             self._channel.write(ERROR, number, describe(failure, self._folders), time.perf_counter() - begun)
         else:
-            self._channel.write(RESULT if has_result else NOTHING, number, reply, time.perf_counter() - begun)
+            self._channel.write(kind, number, reply, time.perf_counter() - begun)
         del self._tasks[number]
         self._next()
 
@@ -240,77 +228,6 @@ def meant(name: str, folders: List[str]) -> str:
     return f"install the package for {sys.executable}, or select another interpreter with the module's \"python\" or the node's code.pythons"
 
 
-def find(place: str, name: str) -> Any:
-    """The function: an attribute, or one of an object (``model.predict``)."""
-    module = importlib.import_module(place)
-    found: Any = module
-    for part in name.split("."):
-        if not hasattr(found, part):
-            own = [name for name, value in vars(module).items() if callable(value) and getattr(value, "__module__", None) == place]
-            raise AttributeError(f"{place} has no attribute {part}. Available functions: {', '.join(own[:20]) or 'none'}")
-        found = getattr(found, part)
-        # Whoever names a module's function may choose among what its file offers, not among all that it imports.
-        if inspect.ismodule(found):
-            raise TypeError(f"{place}:{name} is not a function of that file, because {part} is an imported module")
-    if not callable(found):
-        raise TypeError(f"{place}:{name} is not a function")
-    return found
-
-
-def read_input(payload: bytes) -> Any:
-    """The node pickles an input, as plain values alone, since that is read much faster; what it has no sure way for stays JSON."""
-    return pickle.loads(payload) if payload[:1] == pickle.PROTO else json.loads(payload)
-
-
-def bind(function: Callable[..., Any], settings: Optional[Dict[str, Any]], tables: Dict[str, Any]) -> Tuple[Call, bool]:
-    """What a call does with its bytes, and whether that must be awaited."""
-    takes_settings = False
-    try:
-        signature = inspect.signature(function)
-    except ValueError:
-        # Some functions of C tell nothing of themselves.
-        signature = None
-    if signature is not None:
-        takes_settings = "settings" in signature.parameters or any(
-            parameter.kind is inspect.Parameter.VAR_KEYWORD for parameter in signature.parameters.values()) and settings is not None
-        try:
-            signature.bind("", {}, **({"settings": None} if takes_settings else {}))
-        except TypeError as wrong:
-            raise TypeError(
-                f"{getattr(function, '__name__', 'the module')}{signature} cannot be called with (station_id, module_input): {wrong}. "
-                "A module must accept these two arguments, and the keyword argument settings if it has settings") from None
-    if settings and not takes_settings:
-        raise SettingsError(f"settings: the module does not accept settings, because {getattr(function, '__name__', 'it')} has no parameter \"settings\"")
-    is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
-    if not takes_settings:
-
-        def call(payload: bytes) -> Any:
-            module_input = read_input(payload)
-            return function(module_input["stationId"], module_input)
-
-        return call, is_async
-    built = build(declared(function), settings or {}, tables)
-
-    def call_with_settings(payload: bytes) -> Any:
-        module_input = read_input(payload)
-        return function(module_input["stationId"], module_input, settings=built)
-
-    return call_with_settings, is_async
-
-
-def version(place: str) -> str:
-    """What the module says, else a number made of its file: the same on all nodes that have the same code."""
-    module = sys.modules[place]
-    said = getattr(module, "__version__", None)
-    if isinstance(said, str):
-        return said
-    try:
-        with open(module.__file__ or "", "rb") as source:
-            return f"{zlib.crc32(source.read()):08x}"
-    except OSError:
-        return ""
-
-
 def serve(channel: Channel) -> None:
     message = channel.read()
     if message is None:
@@ -319,22 +236,26 @@ def serve(channel: Channel) -> None:
     folders: List[str] = [os.path.abspath(folder) for folder in definition["folders"]]
     sys.path[:0] = folders
     try:
-        function = find(definition["place"], definition["name"])
-        call, is_async = bind(function, definition["settings"], definition["tables"])
+        module = load_module(definition, folders[0])
     except BaseException as failure:
         channel.write(FAILED, 0, describe(failure, folders))
         return
-    calls = (Coroutines if is_async else Threads)(channel, call, folders, definition["threads"])
-    channel.write(READY, 0, json.dumps({"python": sys.version.split()[0], "version": version(definition["place"])}).encode())
+    threads = definition["threads"]
+    calls = Coroutines(channel, module.call, folders, threads, module.loop) if module.is_async else Threads(channel, module.call, folders, threads)
+    channel.write(READY, 0, json.dumps(module.report).encode())
     while True:
         message = channel.read()
         if message is None:
             break
         kind, number, payload = message
+        state = b""
+        if kind & HAS_STATE:
+            kind ^= HAS_STATE
+            state, payload = split_state(payload)
         if kind == CALL:
-            calls.begin(number, payload)
+            calls.begin(number, payload, state)
         elif kind == TRACED_CALL:
-            calls.begin(number, payload[TRACEPARENT_BYTES:], payload[:TRACEPARENT_BYTES].decode("ascii"))
+            calls.begin(number, payload[TRACEPARENT_BYTES:], state, payload[:TRACEPARENT_BYTES].decode("ascii"))
         elif kind == CANCEL:
             calls.cancel(number)
         elif kind == RECALL:

@@ -25,7 +25,8 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     /// <summary>Takes up a pipeline. Code that it names comes before what the node has under the same name.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration next)
     {
-        var found = new Dictionary<string, IModule>(parts.ModulesOf?.Invoke(next) ?? parts.Modules, StringComparer.Ordinal);
+        var found = (parts.ModulesOf?.Invoke(next) ?? parts.Modules)
+            .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
         (pipeline, all) = (next, found);
         foreach (var name in WithoutCode(next))

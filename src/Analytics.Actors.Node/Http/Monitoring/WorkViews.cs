@@ -71,7 +71,7 @@ internal static class WorkViews
                 ["pool"] = module.Pool,
                 ["code"] = module.Code?.ToString(),
                 // By version the nodes that have it: they should all have the same.
-                ["versions"] = Version(module, code, workers) is { } version ? new JsonObject { [version] = 1 } : new JsonObject(),
+                ["versions"] = new JsonObject(ModuleVersions.Of(module.Enabled ? code : null).Select(version => KeyValuePair.Create(version, (JsonNode?)1))),
                 ["processes"] = workers?.Processes.Count,
                 ["call_seconds"] = Math.Round(seconds.GetValueOrDefault(module.Name), 6),
                 ["calls"] = calls,
@@ -102,9 +102,6 @@ internal static class WorkViews
         : node.Modules.All.GetValueOrDefault(module.Name) is var code && code is MissingModule missing ? missing.Reason
         : (code as PythonModule)?.Workers.Status.Failure
             ?? (node.Modules.IsInstalled(module.Name) ? null : "the pipeline sets no \"code\" for the module, and no module is registered under its name");
-
-    private static string? Version(ModuleConfiguration module, IModule? code, WorkerStatus? workers) =>
-        !module.Enabled || code is null or MissingModule ? null : workers is null ? code.GetType().Assembly.GetName().Version?.ToString(3) : workers.Version;
 
     public static JsonObject Counters(INodeInfo node, Dictionary<string, long> applied)
     {

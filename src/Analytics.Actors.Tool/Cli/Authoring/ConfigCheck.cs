@@ -62,7 +62,14 @@ internal static class ConfigCheck
         var problems = new ConfigurationProblems(pipelinePath);
         var loader = new ModuleLoader(code, _ => new WorkerLimits(1, 1), NullLogger.Instance, _ => { }, TimeProvider.System);
         foreach (var (module, problem) in loader.CheckAsync(pipeline).GetAwaiter().GetResult())
-            problems.Add($"modules.{module}.code", pipeline.Modules[module].Code!.ToString(), problem);
+        {
+            const string Files = "files: ";
+            var declared = pipeline.Modules[module];
+            if (problem.StartsWith(Files, StringComparison.Ordinal))
+                problems.Add($"modules.{module}.files", string.Join(", ", declared.Files), problem[Files.Length..]);
+            else problems.Add($"modules.{module}.code", declared.Code!.ToString(), problem);
+        }
+
         return problems.Errors;
     }
 

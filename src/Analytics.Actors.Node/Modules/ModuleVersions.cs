@@ -1,0 +1,86 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Workers;
+
+namespace Analytics.Actors.Node.Modules;
+
+/// <summary>
+/// Computes module versions: short hashes of code, data files and settings that depend neither on paths nor on file times. The worker process of a
+/// Python module computes the version itself (analytics_actors/versions.py), because only that process knows which files it has imported.
+/// </summary>
+internal static class ModuleVersions
+{
+    private const int Length = 12;
+
+    /// <summary>Returns the function or type name and the settings with sorted keys. <c>${NAME}</c> is not replaced, so secrets stay out of the hash.</summary>
+    public static string Declaration(ModuleConfiguration module) => $"{module.Code!.Name} {Sorted(JsonNode.Parse(module.Settings ?? "{}"))?.ToJsonString()}";
+
+    /// <summary>Creates a C# module that has a declaration in the pipeline, and gives it a version.</summary>
+    /// <param name="files">The paths of the data files by name.</param>
+    /// <exception cref="ModuleLoadException">A file cannot be read, or it changed while the module was created.</exception>
+    public static VersionedModule Create(ModuleConfiguration declared, IReadOnlyDictionary<string, string> files, Func<IModule> create)
+    {
+        var hashes = HashFiles(files);
+        var module = create();
+        if (hashes.Zip(HashFiles(files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
+            throw new ModuleLoadException($"files: {changed} changed while the module was loading. Try again when the file is complete");
+        return new VersionedModule(module, Hash([CodeOf(module), Declaration(declared), .. hashes.Select(file => $"{file.Name} {file.Hash}")]));
+    }
+
+    /// <summary>Returns a module whose results have a version. A module that the application provides gets the version of its assembly.</summary>
+    public static IModule WithVersion(IModule module) =>
+        module is VersionedModule or SampleModule or MissingModule or IExecutorModule ? module : new VersionedModule(module, Hash([CodeOf(module)]));
+
+    /// <summary>Returns the versions in which a module currently runs. Empty if the module is not loaded.</summary>
+    public static IReadOnlyList<string> Of(IModule? module) => module switch
+    {
+        VersionedModule versioned => [versioned.Version],
+        SampleModule { Version: { } version } => [version],
+        PythonModule { Workers.Status: { Version: { } newest } status } => status.Versions.Count > 0 ? status.Versions : [newest],
+        _ => [],
+    };
+
+    // The compiler derives the module version id from the assembly's content. It identifies the loaded code, even if the file has been replaced.
+    private static string CodeOf(IModule module) => $"{module.GetType().Module.ModuleVersionId} {module.GetType()}";
+
+    private static string Hash(IEnumerable<string> parts) =>
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts))))[..Length];
+
+    private static List<(string Name, string Hash)> HashFiles(IReadOnlyDictionary<string, string> files) =>
+        [.. files.OrderBy(file => file.Key, StringComparer.Ordinal).Select(file => (file.Key, HashFile(file.Key, file.Value)))];
+
+    private static string HashFile(string name, string path)
+    {
+        try
+        {
+            using var file = File.OpenRead(path);
+            return Convert.ToHexStringLower(SHA256.HashData(file));
+        }
+        catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException)
+        {
+            throw new ModuleLoadException($"files: cannot read \"{name}\": {wrong.Message}", wrong);
+        }
+    }
+
+    private static JsonNode? Sorted(JsonNode? node) => node switch
+    {
+        JsonObject fields => new JsonObject(
+            fields.OrderBy(field => field.Key, StringComparer.Ordinal).Select(field => KeyValuePair.Create(field.Key, Sorted(field.Value)))),
+        JsonArray items => new JsonArray([.. items.Select(Sorted)]),
+        _ => node?.DeepClone(),
+    };
+}
+
+/// <summary>Adds a version to every result of a C# module.</summary>
+internal sealed class VersionedModule(IModule module, string version) : IModule
+{
+    public string Name => module.Name;
+
+    public string Version => version;
+
+    public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) =>
+        await module.CallAsync(input, cancellation).ConfigureAwait(false) with { Version = version };
+}

@@ -1,0 +1,25 @@
+using System.Text.Json;
+
+namespace Analytics.Actors.Node.Workers;
+
+/// <summary>Describes the code that a worker process has loaded. It is the payload of <see cref="WorkerReply.Ready"/>.</summary>
+/// <param name="Version">The hash of the code, data files and settings.</param>
+/// <param name="Python">The version of the interpreter.</param>
+/// <param name="Label">The <c>__version__</c> of the module's file, if it has one.</param>
+/// <param name="Sources">The module's own source files in Base64, by their path below the module folder.</param>
+/// <param name="Hints">Probable mistakes in the code that do not prevent it from running.</param>
+internal sealed record LoadedCode(string Version, string? Python, string? Label, IReadOnlyDictionary<string, string>? Sources, IReadOnlyList<string>? Hints)
+{
+    public static LoadedCode Parse(byte[] payload)
+    {
+        using var document = JsonDocument.Parse(payload);
+        var report = document.RootElement;
+        return new LoadedCode(
+            report.GetProperty("version").GetString()!, report.GetProperty("python").GetString(),
+            report.TryGetProperty("label", out var label) ? label.GetString() : null,
+            report.TryGetProperty("sources", out var sources)
+                ? sources.EnumerateObject().ToDictionary(file => file.Name, file => file.Value.GetString()!)
+                : null,
+            report.TryGetProperty("hints", out var hints) ? [.. hints.EnumerateArray().Select(hint => hint.GetString()!)] : null);
+    }
+}

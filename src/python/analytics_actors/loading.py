@@ -1,0 +1,189 @@
+"""Loads a module in a worker process: imports its code, binds its parameters, runs its ``load`` function and computes its version."""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import sys
+from dataclasses import dataclass
+from types import ModuleType
+from typing import Any, Callable, Dict, List, Mapping, Optional
+
+from .protocol import read_input
+from .settings import SettingsError, build, declared
+from .state import attach_state, is_state, read_state
+from .versions import DataFiles, Sources, version_of
+
+Function = Callable[..., Any]
+
+#: Takes the encoded input and the stored state. Returns the argument for ``encode_reply``, or an awaitable of it.
+Call = Callable[[bytes, bytes], Any]
+
+
+@dataclass(frozen=True)
+class LoadedModule:
+    """A module that is ready for calls."""
+
+    call: Call
+    is_async: bool
+    #: The event loop on which an async ``load`` ran. Calls use the same loop, because clients and connections are bound to it.
+    loop: Any
+    #: The content of the message READY.
+    report: Dict[str, Any]
+
+
+def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
+    """Load the module that the message DEFINE describes. Raises whatever the module's code raises."""
+    files = DataFiles(definition["files"])
+    sources = Sources(folder, definition["sources"])
+    sources.install()
+    module = importlib.import_module(definition["place"])
+    function = _find(module, definition["place"], definition["name"])
+    hints: List[str] = []
+    hook = _find_hook(module, bool(files.hashes))
+    settings, tables = definition["settings"], definition["tables"]
+    signature = _signature(function)
+    takes_state = _takes_state(function, signature, hints)
+    keywords: Dict[str, Any] = {}
+    if _takes_settings(signature, settings):
+        keywords["settings"] = None
+    _require_callable(function, signature, {**keywords, "state": None} if takes_state else keywords)
+    hook_takes_settings = hook is not None and bool(inspect.signature(hook).parameters)
+    if keywords:
+        keywords["settings"] = build(declared(function), settings or {}, tables)
+    elif settings and not hook_takes_settings:
+        raise SettingsError(f"settings: the module does not accept settings, because {getattr(function, '__name__', 'it')} has no parameter \"settings\"")
+    loop = None
+    if hook is not None:
+        arguments = []
+        if hook_takes_settings:
+            # Without an annotation of its own, load gets the same object as the calls.
+            shares = keywords and declared(hook) is None
+            arguments.append(keywords["settings"] if shares else build(declared(hook), settings or {}, tables))
+        loop = _run_hook(hook, *arguments)
+    sources.add_deferred_imports()
+    files.require_unchanged()
+    is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
+    call = _bind_state(function, keywords, is_async, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
+    label = getattr(module, "__version__", None)
+    return LoadedModule(call, is_async, loop, {
+        "python": sys.version.split()[0],
+        "version": version_of(definition["declaration"], sources, files),
+        "label": label if isinstance(label, str) else None,
+        "sources": sources.pinned(),
+        "hints": hints,
+    })
+
+
+def _find(module: ModuleType, place: str, name: str) -> Function:
+    """Return the module's function, which may be a method of an object, as in ``model.predict``."""
+    found: Any = module
+    for part in name.split("."):
+        if not hasattr(found, part):
+            own = [name for name, value in vars(module).items() if callable(value) and getattr(value, "__module__", None) == place]
+            raise AttributeError(f"{place} has no attribute {part}. Available functions: {', '.join(own[:20]) or 'none'}")
+        found = getattr(found, part)
+        # A pipeline may choose among the functions of an allowed file, but not among everything that the file imports.
+        if inspect.ismodule(found):
+            raise TypeError(f"{place}:{name} is not a function of that file, because {part} is an imported module")
+    if not callable(found):
+        raise TypeError(f"{place}:{name} is not a function")
+    function: Function = found
+    return function
+
+
+def _find_hook(module: ModuleType, has_files: bool) -> Optional[Function]:
+    """Return the file's own ``load(settings)``. The name is common, so ``load()`` counts only in a module that declares ``files``."""
+    hook: Optional[Function] = vars(module).get("load")
+    if hook is None or not callable(hook) or inspect.isclass(hook) or getattr(hook, "__module__", None) != module.__name__:
+        return None
+    signature = _signature(hook)
+    if signature is None:
+        return None
+    parameters = list(signature.parameters.values())
+    if not parameters:
+        return hook if has_files else None
+    first = parameters[0]
+    is_named = first.name == "settings" and first.kind not in (first.VAR_POSITIONAL, first.VAR_KEYWORD)
+    return hook if len(parameters) == 1 and is_named else None
+
+
+def _run_hook(hook: Function, *settings: Any) -> Any:
+    """Run ``load``, and return its event loop if it is async."""
+    is_keyword = any(parameter.kind is parameter.KEYWORD_ONLY for parameter in inspect.signature(hook).parameters.values())
+    returned = hook(settings=settings[0]) if is_keyword else hook(*settings)
+    if not inspect.isawaitable(returned):
+        return None
+    # Importing asyncio is slow, and most modules do not need it.
+    import asyncio
+
+    loop = asyncio.new_event_loop()
+    loop.run_until_complete(returned)
+    return loop
+
+
+def _signature(function: Function) -> Optional[inspect.Signature]:
+    try:
+        return inspect.signature(function)
+    except ValueError:
+        # Some functions that are written in C have no signature.
+        return None
+
+
+def _takes_settings(signature: Optional[inspect.Signature], settings: Optional[Mapping[str, Any]]) -> bool:
+    if signature is None:
+        return False
+    has_keywords = any(parameter.kind is parameter.VAR_KEYWORD for parameter in signature.parameters.values())
+    return "settings" in signature.parameters or (has_keywords and settings is not None)
+
+
+def _takes_state(function: Function, signature: Optional[inspect.Signature], hints: List[str]) -> bool:
+    for index, parameter in enumerate(signature.parameters.values() if signature else ()):
+        # The first two positional parameters receive the station id and the input, whatever their names are.
+        is_keyword = parameter.kind is parameter.KEYWORD_ONLY or (parameter.kind is parameter.POSITIONAL_OR_KEYWORD and index >= 2)
+        if parameter.name != "state" or not is_keyword:
+            continue
+        if is_state(parameter, function):
+            return True
+        if parameter.default is None or isinstance(parameter.default, dict):
+            hints.append(
+                "the parameter \"state\" has a default value, so it does not receive the private state. "
+                "To receive the state, remove the default value or annotate the parameter with analytics_actors.State")
+    return False
+
+
+def _require_callable(function: Function, signature: Optional[inspect.Signature], keywords: Mapping[str, Any]) -> None:
+    if signature is None:
+        return
+    try:
+        signature.bind("", {}, **keywords)
+    except TypeError as wrong:
+        raise TypeError(
+            f"{getattr(function, '__name__', 'the module')}{signature} cannot be called with (station_id, module_input): {wrong}. "
+            "A module must accept these two arguments, and the keyword argument settings if it has settings") from None
+
+
+def _bind(function: Function, keywords: Mapping[str, Any]) -> Call:
+    settings = keywords.get("settings")
+
+    def call(payload: bytes, stored: bytes) -> Any:
+        module_input = read_input(payload)
+        return function(module_input["stationId"], module_input)
+
+    def call_with_settings(payload: bytes, stored: bytes) -> Any:
+        module_input = read_input(payload)
+        return function(module_input["stationId"], module_input, settings=settings)
+
+    return call_with_settings if keywords else call
+
+
+def _bind_state(function: Function, keywords: Mapping[str, Any], is_async: bool, bytes_max: int) -> Call:
+    def call(payload: bytes, stored: bytes) -> Any:
+        module_input, state = read_input(payload), read_state(stored)
+        return attach_state(function(module_input["stationId"], module_input, state=state, **keywords), state, stored, bytes_max)
+
+    async def call_async(payload: bytes, stored: bytes) -> Any:
+        module_input, state = read_input(payload), read_state(stored)
+        return attach_state(await function(module_input["stationId"], module_input, state=state, **keywords), state, stored, bytes_max)
+
+    return call_async if is_async else call

@@ -1,0 +1,41 @@
+"""The messages between a node and a worker process. The values must match WorkerMessages.cs."""
+
+from __future__ import annotations
+
+import json
+import pickle
+import struct
+from typing import Any, Tuple
+
+from .results import to_reply
+from .state import WithState
+
+# From the node.
+DEFINE, CALL, CANCEL, RECALL, TRACED_CALL = range(5)
+
+# To the node.
+READY, FAILED, RESULT, NOTHING, ERROR, RETURNED, FORKED = range(7)
+
+# A flag in the message type, in both directions: the payload begins with the length and the bytes of the private state.
+HAS_STATE = 0x80
+STATE_LENGTH = struct.Struct("<I")
+
+
+def split_state(payload: bytes) -> Tuple[bytes, bytes]:
+    """Return the state and the rest of a payload whose message has the flag HAS_STATE."""
+    end = STATE_LENGTH.size + STATE_LENGTH.unpack_from(payload)[0]
+    return payload[STATE_LENGTH.size:end], payload[end:]
+
+
+def read_input(payload: bytes) -> Any:
+    """Decode a module input. The node sends a pickle of plain values where it can, because Python reads that much faster than JSON."""
+    return pickle.loads(payload) if payload[:1] == pickle.PROTO else json.loads(payload)
+
+
+def encode_reply(returned: Any) -> Tuple[int, bytes]:
+    """Return the message type and the payload for the return value of a call."""
+    if type(returned) is WithState:
+        kind, payload = encode_reply(returned.returned)
+        return kind | HAS_STATE, STATE_LENGTH.pack(len(returned.state)) + returned.state + payload
+    has_result, payload = to_reply(returned)
+    return RESULT if has_result else NOTHING, payload
