@@ -8,7 +8,7 @@ counts the more, the rarer that power was before, and among the neighbours; a si
 A host wears where errors come more often than they did: the new ones of 7 days beside its usual number (a Poisson test).
 
 Result: ``guns`` and ``hosts``, each with ``health`` (null: too little is known), and ``reason`` in words; ``error``, where nothing can be
-said of any gun yet; ``sohMemory``, which the next call gets back. A gun's health is the part of its usual power that it still reaches.
+said of any gun yet. The history is in the private state. A gun's health is the part of its usual power that it still reaches.
 
 With wear planted into real sessions it finds 9 of 10 guns that lose a fifth of their power, within 5 days after that, and has one false alarm
 a month for 100 guns: ``./analytics evaluate --module SOH_model``.
@@ -21,12 +21,15 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Any, Dict, List, Optional, Tuple
 
+from analytics_actors import State
 from analytics_actors.grids import hourly
 
 #: How long a span is, how many with a charge are kept of each gun, and how many of them are new: they are compared with the others.
 SPAN_HOURS, KEPT, NEWEST = 2, 160, 50
 #: So many are needed before a gun is judged; powers that differ less are one limit.
 NEEDED, TOLERANCE = 40, 0.05
+#: The state is limited in size. Above these numbers of peaks in a station, the peaks are rounded, and then the oldest are dropped.
+EXACT_PEAKS_MAX, PEAKS_MAX = 10_000, 30_000
 #: What SCHEDULE-DEVICE-ERROR tells of, and for how many days it is remembered.
 ERRORS, ERROR_DAYS = ("hostError", "acError", "dcError", "terminalError", "storageError"), 60
 
@@ -46,11 +49,16 @@ class Settings:
     errorsByChance: float = 0.0002
 
 
-def health(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Dict[str, Any]:
-    """The health of one station: see the module's description."""
-    memory = module_input.get("sohMemory") or {"until": "", "peaks": {}, "errors": {}}
+def health(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None) -> Dict[str, Any]:
+    """The health of one station: see the module's description.
+
+    While the state is empty, the history comes from ``sohMemory`` in the module's previous result, where earlier releases stored it.
+    Code that calls this function without a state gets the history back in that field.
+    """
+    memory = state or module_input.get("sohMemory") or {"until": "", "peaks": {}, "errors": {}}
     until, peaks = memory["until"], memory["peaks"]
-    worn = {gun["gunNo"] for gun in module_input.get("guns") or [] if gun["health"] is not None and gun["health"] < 1}
+    previous = (state or module_input).get("guns")
+    worn = {gun["gunNo"] for gun in previous or [] if gun["health"] is not None and gun["health"] < 1}
     now, spans = _spans(hourly(module_input), until)
     for span in spans:
         for gun, peak in span.items():
@@ -61,15 +69,28 @@ def health(station_id: str, module_input: Dict[str, Any], settings: Settings = S
                 del kept[-NEWEST if gun in worn else 0]
     numbers = module_input.get("gunNo") or []
     # Nothing new of any gun: they are as they were.
-    guns = module_input.get("guns") if not spans else None
+    guns = previous if not spans else None
     if not guns or [gun["gunNo"] for gun in guns] != numbers:
         parts = {gun: _parts(of) for gun, of in peaks.items() if len(of) >= NEEDED}
         guns = [_gun(gun, peaks, parts, settings) for gun in numbers]
     hosts = _hosts(module_input, memory["errors"], now, settings)
-    result = {"guns": guns, "hosts": hosts, "sohMemory": {"until": now, "peaks": peaks, "errors": memory["errors"]}}
+    result: Dict[str, Any] = {"guns": guns, "hosts": hosts}
+    if state is None:
+        result["sohMemory"] = {"until": now, "peaks": peaks, "errors": memory["errors"]}
+    else:
+        state.update(until=now, peaks=_fit(peaks), errors=memory["errors"], guns=guns)
     if all(gun["health"] is None for gun in guns):
         result["error"] = f"no gun can be judged yet: each needs {NEEDED} spans of {SPAN_HOURS} hours in which it charged"
     return result
+
+
+def _fit(peaks: Dict[str, List[float]]) -> Dict[str, List[float]]:
+    """Reduce the peaks of a very large station, so that they fit into the state."""
+    count = sum(map(len, peaks.values()))
+    if count <= EXACT_PEAKS_MAX:
+        return peaks
+    kept = KEPT if count <= PEAKS_MAX else max(1, PEAKS_MAX // len(peaks))
+    return {gun: [float(f"{peak:.4g}") for peak in of[-kept:]] for gun, of in peaks.items()}
 
 
 def _spans(module_input: Dict[str, Any], until: str) -> Tuple[str, List[Dict[str, float]]]:

@@ -12,7 +12,7 @@ at 16 of 19 stations: ``./analytics evaluate --module customer_mining``.
 Result, where an order has ended (else none): ``kinds``, each with ``share`` of the sessions, ``startHour``, ``hours`` and ``kwh`` in the mean,
 ``perMonth`` (30 days) and ``change``, the last weeks over the months before (0.2: a fifth more); ``forecast`` for the next 30 days:
 ``sessions``, ``byStartHour`` (24 values), ``byHours`` and ``byKwh`` (up to each of HOURS and KWH, and above); in their place ``error``, where
-too little is known; ``miningMemory``, which the next call gets back.
+too little is known. The table is in the private state.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
-from analytics_actors import NoResult
+from analytics_actors import NoResult, State
 
 #: Sessions up to these lengths, and these energies, are one class; what is above them is another.
 HOURS = (0.25, 0.5, 1, 2, 4, 8)
@@ -49,9 +49,29 @@ class Settings:
     daysNeeded: float = 14.0
 
 
-def mine(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
-    """The kinds of one station: see the module's description."""
-    memory = module_input.get("miningMemory") or {"orders": {}, "table": {}, "centres": []}
+def mine(
+    station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None
+) -> Union[Dict[str, Any], NoResult]:
+    """The kinds of one station: see the module's description.
+
+    While the state is empty, the table comes from ``miningMemory`` in the module's previous result, where earlier releases stored it.
+    Code that calls this function without a state gets the table back in that field.
+    """
+    source = state or module_input
+    memory = source.get("miningMemory") or {"orders": {}, "table": {}, "centres": []}
+    previous = {name: source[name] for name in ("kinds", "forecast") if name in source}
+    result = _update(memory, previous, module_input, settings)
+    if state is None:
+        return result and {**result, "miningMemory": memory}
+    if "to" in memory:
+        latest = previous if isinstance(result, NoResult) else result
+        state.clear()
+        state.update({name: latest[name] for name in ("kinds", "forecast") if name in latest}, miningMemory=memory)
+    return result
+
+
+def _update(memory: Dict[str, Any], previous: Dict[str, Any], module_input: Dict[str, Any], settings: Settings) -> Union[Dict[str, Any], NoResult]:
+    """Count the finished sessions in the memory, and return the result."""
     orders, table = memory["orders"], memory["table"]
     ended = []
     for order in module_input.get("car_order") or []:
@@ -74,13 +94,12 @@ def mine(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     memory["table"] = {key: [round(value, 3) for value in counts] for key, counts in table.items()}
     days, sessions = memory["to"] - memory["from"], sum(counts[1] for counts in table.values())
     if days < settings.daysNeeded or sessions < settings.sessionsNeeded:
-        return {"error": f"{sessions:.0f} sessions in {days:.0f} days are known; {settings.sessionsNeeded:g} in {settings.daysNeeded:g} days are needed",
-                "miningMemory": memory}
-    if int(memory["to"]) == known and "kinds" in module_input:
+        return {"error": f"{sessions:.0f} sessions in {days:.0f} days are known; {settings.sessionsNeeded:g} in {settings.daysNeeded:g} days are needed"}
+    if int(memory["to"]) == known and "kinds" in previous:
         # A day's sessions change little in what is said of months: they are all counted, and the first of the next day tells.
-        return {"kinds": module_input["kinds"], "forecast": module_input["forecast"], "miningMemory": memory}
+        return previous
     groups, memory["centres"] = _group(table, memory["centres"], settings.kinds)
-    return {**_describe(table, groups, days, settings), "miningMemory": memory}
+    return _describe(table, groups, days, settings)
 
 
 def _why_none(orders: List[Dict[str, Any]]) -> str:

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any, Callable, Dict, List, Optional
 
 import package_path  # noqa: F401
+from analytics_actors.testing import call
 from SOH_model import health
 
 START = datetime(2025, 3, 1)
@@ -19,17 +20,20 @@ def cars(seed: int = 1) -> Callable[[int, int], float]:
     return lambda gun, day: chance.choice([60, 60, 60, chance.uniform(15, 58)])
 
 
-def live(days: int, power: Callable[[int, int], float], errors: Optional[Callable[[int], List[str]]] = None) -> List[Dict[str, Any]]:
-    """A call a day with the hours of 7 days, as platforms send them, and with what the call before gave."""
+def live(days: int, power: Callable[[int, int], float], errors: Optional[Callable[[int], List[str]]] = None, upgrade: int = 0) -> List[Dict[str, Any]]:
+    """Call the module once a day with the hours of 7 days. Before the day ``upgrade``, the history is in the results, as in earlier releases."""
+    state: Dict[str, Any] = {}
     results: List[Dict[str, Any]] = []
     rows = [[power(gun, hour // 24) if hour % 3 == 0 else 0 for gun in range(len(GUNS))] for hour in range(days * 24)]
     times = [str(START + timedelta(hours=hour)) for hour in range(days * 24)]
     for day in range(days):
         seen = slice(max(0, day * 24 - 144), day * 24 + 24)
-        module_input = {"gunNo": GUNS, "sendTime": times[seen], "outputPowerPerGunMax": rows[seen], "hostCode": ["H1"], **(results[-1] if results else {})}
+        module_input = {"gunNo": GUNS, "sendTime": times[seen], "outputPowerPerGunMax": rows[seen], "hostCode": ["H1"]}
+        if 0 < day <= upgrade:
+            module_input.update(results[-1])
         if errors:
             module_input["dcError"] = errors(day)
-        results.append(json.loads(json.dumps(health("S1", module_input))))
+        results.append(json.loads(json.dumps(health("S1", module_input) if day < upgrade else call(health, "S1", module_input, state))))
     return results
 
 
@@ -42,6 +46,26 @@ class SohModelTest(unittest.TestCase):
         self.assertEqual([["02"]] * 35, found[25:])
         self.assertAlmostEqual(0.8, results[-1]["guns"][1]["health"], delta=0.02)
         self.assertIn("ends at 48 kW; it used to reach 60 kW", results[-1]["guns"][1]["reason"])
+
+    def test_the_history_in_an_earlier_result_is_taken_over(self) -> None:
+        def run(upgrade: int) -> List[Dict[str, Any]]:
+            usual = cars()
+            return live(40, lambda gun, day: min(usual(gun, day), 48 if gun == 1 and day >= 20 else 60), lambda day: [f"E{day % 2}"], upgrade)
+
+        upgraded = run(30)
+        self.assertIn("sohMemory", upgraded[29])
+        self.assertEqual(run(0)[30:], upgraded[30:])
+        self.assertEqual({"guns", "hosts"}, set(upgraded[30]))
+
+    def test_the_history_of_a_very_large_station_fits_into_the_state(self) -> None:
+        chance = random.Random(1)
+        for count in (62, 187, 400):
+            guns = [f"{gun:03}" for gun in range(count)]
+            memory = {"until": "", "errors": {}, "peaks": {gun: [chance.uniform(119, 120) for _ in range(160)] for gun in guns}}
+            state: Dict[str, Any] = {}
+            result = call(health, "S1", {"gunNo": guns, "sohMemory": memory}, state)
+            self.assertEqual({1}, {gun["health"] for gun in result["guns"]})
+            self.assertLess(len(json.dumps(state, separators=(",", ":"))), 256 * 1024)
 
     def test_a_repaired_gun_is_healthy_at_once(self) -> None:
         usual = cars()

@@ -8,6 +8,7 @@ from typing import Any, Dict, List, Optional
 
 import package_path  # noqa: F401
 from analytics_actors import NoResult
+from analytics_actors.testing import call
 from customer_mining import Settings, mine
 
 START = datetime(2025, 3, 3)
@@ -29,11 +30,12 @@ def days(first: int, last: int, nights: int) -> List[List[Dict[str, Any]]]:
     ]
 
 
-def live(*seconds: List[Dict[str, Any]]) -> Dict[str, Any]:
-    """The last result, each call with what the one before gave."""
+def live(*seconds: List[Dict[str, Any]], state: Optional[Dict[str, Any]] = None) -> Dict[str, Any]:
+    """Call the module once for each list of orders, and return the last result."""
+    state = {} if state is None else state
     result: Dict[str, Any] = {}
     for orders in seconds:
-        result = json.loads(json.dumps(mine("S1", {"car_order": orders, **result}, Settings(kinds=2)) or result))
+        result = json.loads(json.dumps(call(mine, "S1", {"car_order": orders}, state, settings=Settings(kinds=2)) or result))
     return result
 
 
@@ -62,14 +64,17 @@ class CustomerMiningTest(unittest.TestCase):
 
     def test_only_sessions_that_have_ended_count_and_each_once(self) -> None:
         history = days(0, 60, 1)
-        known = live(*history)
+        state: Dict[str, Any] = {}
+        live(*history, state=state)
         charging = order(START + timedelta(days=60), 1, 10, "new", endChargeTime="2070-01-02 08:00:01")
         for orders in ([], None, [charging], [history[-1][-1]], [{}], [order(START, 1, None, "x")], [order(START, 1, 5, "x", startChargeTime="soon")]):
-            self.assertIsInstance(mine("S1", {"car_order": orders, **known}), NoResult, orders)
+            self.assertIsInstance(call(mine, "S1", {"car_order": orders}, state), NoResult, orders)
 
     def test_energy_is_what_the_car_has_gained_where_no_charger_tells_it(self) -> None:
         gained = order(START, 0.5, None, "1", beginSOC=20, soc=80, batteryNominalTotalCapacity=50)
-        self.assertEqual([30], [cell[3] for cell in live([gained])["miningMemory"]["table"].values()])
+        state: Dict[str, Any] = {}
+        live([gained], state=state)
+        self.assertEqual([30], [cell[3] for cell in state["miningMemory"]["table"].values()])
 
     def test_a_station_with_too_little_data_is_told_so(self) -> None:
         self.assertEqual("9 sessions in 3 days are known; 30 in 14 days are needed", live(*days(0, 3, 1))["error"])
@@ -77,7 +82,20 @@ class CustomerMiningTest(unittest.TestCase):
     def test_what_it_remembers_stays_small(self) -> None:
         chance = random.Random(3)
         crowd = [order(START + timedelta(hours=hour // 10), chance.uniform(0.1, 12), chance.uniform(1, 60), f"{hour}") for hour in range(4000)]
-        self.assertLess(len(json.dumps(live(crowd[:3000], crowd[3000:]))), 45_000)
+        state: Dict[str, Any] = {}
+        live(crowd[:3000], crowd[3000:], state=state)
+        self.assertLess(len(json.dumps(state)), 45_000)
+
+    def test_the_table_in_an_earlier_result_is_taken_over_even_by_a_call_without_a_result(self) -> None:
+        history = days(0, 60, 1)
+        earlier: Dict[str, Any] = {}
+        for orders in history[:40]:
+            earlier = json.loads(json.dumps(mine("S1", {"car_order": orders, **earlier}, Settings(kinds=2))))
+        state: Dict[str, Any] = {}
+        self.assertIsInstance(call(mine, "S1", {"car_order": [], **earlier}, state), NoResult)
+        result = live(*history[40:], state=state)
+        self.assertEqual(live(*history), result)
+        self.assertEqual({"kinds", "forecast"}, set(result))
 
 
 if __name__ == "__main__":

@@ -17,6 +17,9 @@ namespace Analytics.Actors.Workshop.Replay;
 /// </summary>
 internal sealed class StudiedModule : IAsyncDisposable
 {
+    // Evaluations resume from any earlier result, so the private state travels with the result in this field.
+    private const string StateField = "_state";
+
     private readonly ModuleLoader loader;
     private readonly IModule module;
     private readonly string name;
@@ -36,9 +39,13 @@ internal sealed class StudiedModule : IAsyncDisposable
         module = loader.Use(reading.Configuration with { Modules = new Dictionary<string, ModuleConfiguration> { [name] = studied } })[name];
     }
 
-    /// <summary>The module's result for an input that is told as its members.</summary>
-    public Task<JsonNode> CallAsync(string station, DateTime time, JsonObject members, CancellationToken cancellation) =>
-        CallAsync(InputOf(station, time, [new TopicFragment("STUDY", JsonFragment.Parse(Encoding.UTF8.GetBytes(members.ToJsonString())))]), cancellation);
+    /// <summary>Calls the module with these input fields. If they include the fields of an earlier result, the call continues from its state.</summary>
+    public Task<JsonNode> CallAsync(string station, DateTime time, JsonObject members, CancellationToken cancellation)
+    {
+        var state = members.Remove(StateField, out var carried) ? Encoding.UTF8.GetBytes((string)carried!) : null;
+        var input = InputOf(station, time, [new TopicFragment("STUDY", JsonFragment.Parse(Encoding.UTF8.GetBytes(members.ToJsonString())))]);
+        return CallAsync(new ModuleInput(station, input.TimeMs, input.Fragments, input.Quality) { State = state }, cancellation);
+    }
 
     /// <exception cref="BadArgumentsException">It gave no result.</exception>
     public async Task<JsonNode> CallAsync(ModuleInput input, CancellationToken cancellation)
@@ -46,9 +53,11 @@ internal sealed class StudiedModule : IAsyncDisposable
         try
         {
             var result = await module.CallAsync(input, cancellation).ConfigureAwait(false);
-            return result.IsNothing
+            var fields = result.IsNothing
                 ? throw new BadArgumentsException($"Module {name} returned no result for station {input.Station}: {result.Reason ?? "it gave no reason"}.")
                 : JsonNode.Parse(result.Json.Span)!;
+            if ((result.State.IsEmpty ? input.State : result.State) is { IsEmpty: false } state) fields[StateField] = Encoding.UTF8.GetString(state.Span);
+            return fields;
         }
         catch (Exception failure) when (failure is ModuleCallException or ModuleLoadException)
         {
