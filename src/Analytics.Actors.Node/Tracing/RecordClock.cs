@@ -11,7 +11,7 @@ internal static class RecordClock
     /// <summary>Enumerates the lines once now and again for each enumeration of the result. It keeps one number per block of lines.</summary>
     public static IEnumerable<RecordedLine> Apply(IEnumerable<RecordedLine> lines)
     {
-        List<long> earliest = [.. lines.Select(line => line.ClockMs == RecordTimestamp.None ? long.MaxValue : line.ClockMs).Chunk(BlockLines)
+        List<long> earliest = [.. lines.Select(line => line.VirtualTimeMs == RecordTimestamp.None ? long.MaxValue : line.VirtualTimeMs).Chunk(BlockLines)
             .Select(times => times.Min()), long.MaxValue];
         for (var block = earliest.Count - 2; block >= 0; block--) earliest[block] = Math.Min(earliest[block], earliest[block + 1]);
         return lines.Chunk(BlockLines).SelectMany((block, index) => Limit(block, earliest[index + 1]));
@@ -21,7 +21,7 @@ internal static class RecordClock
     {
         for (var index = block.Length - 1; index >= 0; index--)
         {
-            var timeMs = block[index].ClockMs;
+            var timeMs = block[index].VirtualTimeMs;
             if (timeMs == RecordTimestamp.None) continue;
             if (earliestLater < timeMs - AheadMaxMs) block[index] = block[index] with { ClockMs = earliestLater };
             earliestLater = Math.Min(earliestLater, timeMs);

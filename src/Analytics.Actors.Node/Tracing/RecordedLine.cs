@@ -34,8 +34,6 @@ internal enum RecordedForm
 /// <param name="Value">The record's value, or null if it has none.</param>
 internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
 {
-    private readonly long? clockMs;
-
     public int? Partition { get; init; }
     public long? Offset { get; init; }
     public byte[]? Key { get; init; }
@@ -46,14 +44,8 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     /// <summary>Set if the value was in the format of a schema registry.</summary>
     public EncodedValue? Encoded { get; init; }
 
-    /// <summary>
-    /// The virtual time at which an offline run applies the line, or <see cref="RecordTimestamp.None"/>. It defaults to the record's timestamp.
-    /// </summary>
-    public long ClockMs
-    {
-        get => clockMs ?? (TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None);
-        init => clockMs = value;
-    }
+    /// <summary>The virtual time at which an offline run applies the line, or <see cref="RecordTimestamp.None"/> if the line has no time.</summary>
+    public long VirtualTimeMs => ClockMs ?? (TimestampMs is { } timestamp ? RecordTimestamp.Read(timestamp) : RecordTimestamp.None);
 
     /// <summary>A relative timestamp: the number of milliseconds before the time at which the record is sent.</summary>
     public long? AgoMs { get; init; }

@@ -31,20 +31,22 @@ internal static class TraceFile
         RunTimed(pipeline, modules, file, RecordClock.Apply([.. RecordDefaults.Apply(pipeline, file, read)]), output, shards, settleMs);
 
     /// <summary>Runs lines that have their metadata and their virtual time. The lines are enumerated more than once.</summary>
-    /// <param name="decorate">Returns an observer that wraps the one that writes the effects.</param>
+    /// <param name="before">Called before each line is applied.</param>
     public static void RunTimed(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IEnumerable<RecordedLine> lines, TextWriter output,
-        int shards = 1, long settleMs = 0, Func<IOfflineObserver, IOfflineObserver>? decorate = null)
+        int shards = 1, long settleMs = 0, OfflineSummary? summary = null, Action? before = null)
     {
         var byHand = lines.Where(line => line.Answer is not null).Select(line => Text(line.Answer!.Value, "module", Where(line)))
             .ToHashSet(StringComparer.Ordinal);
-        var startMs = lines.Select(line => line.ClockMs).FirstOrDefault(time => time != RecordTimestamp.None);
+        var startMs = lines.Select(line => line.VirtualTimeMs).FirstOrDefault(time => time != RecordTimestamp.None);
         var buffer = new ArrayBufferWriter<byte>(4096);
         var observer = new TraceObserver(pipeline, modules, byHand, members => Write(buffer, output, members));
-        var runner = new OfflineRunner(pipeline, decorate?.Invoke(observer) ?? observer, startMs, shards);
+        var runner = new OfflineRunner(pipeline, summary?.Watch(observer) ?? observer, startMs, shards);
         foreach (var line in lines)
         {
-            runner.AdvanceTo(line.ClockMs);
+            before?.Invoke();
+            summary?.Line = line.Line;
+            runner.AdvanceTo(line.VirtualTimeMs);
             if (line.Answer is { } answer) Answer(runner, observer, answer, Where(line));
             else line.ApplyTo(runner);
         }

@@ -286,9 +286,9 @@ internal static class CommandRoot
 
     private static Command Trace()
     {
-        var records = new Option<string>("--records")
+        var records = new Option<string[]>("--records")
         {
-            Description = "Input file: the output of \"analytics records\", kcat -J or a similar tool, or plain record values. Use - for standard input.",
+            Description = $"Input file. {TableOptions.RecordsHelp}",
             Required = true,
             HelpName = "FILE",
         };
@@ -306,12 +306,14 @@ internal static class CommandRoot
         {
             records, encoding, topic, settle, pipeline,
         };
-        command.SetAction((parse, _) =>
-            TraceCommand.RunAsync(parse.GetValue(records)!, parse.GetValue(encoding), parse.GetValue(topic), parse.GetValue(settle),
-                parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline, parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error));
+        TableOptions.AddTo(command);
+        command.SetAction((parse, cancellation) => TraceCommand.RunAsync(
+            parse.GetValue(records)!, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation), parse.GetValue(settle),
+            parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline, parse.InvocationConfiguration.Output));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics trace --records records.jsonl
+              analytics trace --records stations.csv --records power.parquet
               analytics trace --records - --pipeline other.json < records.jsonl
 
             An input line is a record, a time step or a module outcome. A record is {"topic", "value"}, or has base64 bytes in "raw" instead of "value".

@@ -8,6 +8,10 @@ internal static class TableOptions
 {
     private const string Wide = "--wide", DateOrder = "--date-order", DecimalSeparator = "--decimal";
 
+    /// <summary>The part of the description of <c>--records</c> that all commands share.</summary>
+    public const string RecordsHelp = "A CSV or Parquet table, the output of \"analytics records\" or kcat -J, or plain record values. "
+        + "Use - for standard input. Repeat the option to merge files by time, and write TOPIC=FILE to name a file's topic.";
+
     public static void AddTo(Command command)
     {
         command.Add(new Option<string?>(Wide)

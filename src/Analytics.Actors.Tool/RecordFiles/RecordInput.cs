@@ -25,6 +25,9 @@ internal sealed class RecordInput : IDisposable
     {
     }
 
+    /// <summary>The name of the only file, for messages. Null if there are several files.</summary>
+    public string? Name { get; private set; }
+
     /// <summary>The number of lines and rows in the files.</summary>
     public long Count { get; private set; }
 
@@ -78,6 +81,7 @@ internal sealed class RecordInput : IDisposable
     private void Add(PipelineConfiguration pipeline, string path, FileSettings settings)
     {
         using var file = InputFile.Open(path, settings.Encoding);
+        Name = sources.Count == 0 ? file.Name : null;
         if (file.Format() is not FileFormat.Json and var format)
         {
             if (settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic) && !pipeline.Sources.ContainsKey(topic))
@@ -124,8 +128,8 @@ internal sealed class RecordInput : IDisposable
         var (nowMs, clockMs) = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), RecordTimestamp.None);
         foreach (var row in rows)
         {
-            var isAhead = clockMs != RecordTimestamp.None && row.ClockMs > Math.Max(nowMs, clockMs + YearMs);
-            if (!isAhead) clockMs = row.ClockMs;
+            var isAhead = clockMs != RecordTimestamp.None && row.VirtualTimeMs > Math.Max(nowMs, clockMs + YearMs);
+            if (!isAhead) clockMs = row.VirtualTimeMs;
             yield return isAhead ? row with { ClockMs = clockMs } : row;
         }
     }
@@ -133,7 +137,7 @@ internal sealed class RecordInput : IDisposable
     // Each file keeps its order. Lines without a time come first, so a table of parameters precedes the measurements.
     private IEnumerable<RecordedLine> Merge()
     {
-        var startMs = sources.Select(lines => lines.Select(line => (long?)line.ClockMs).FirstOrDefault(ms => ms != RecordTimestamp.None)).Min()
+        var startMs = sources.Select(lines => lines.Select(line => (long?)line.VirtualTimeMs).FirstOrDefault(ms => ms != RecordTimestamp.None)).Min()
             ?? RecordDefaults.StartMs;
         Dictionary<TopicPartition, long> nextOffsets = [];
         var heads = new PriorityQueue<IEnumerator<RecordedLine>, (long ClockMs, int File)>();
@@ -156,7 +160,7 @@ internal sealed class RecordInput : IDisposable
 
         void Advance(IEnumerator<RecordedLine> lines, int file)
         {
-            if (lines.MoveNext()) heads.Enqueue(lines, (lines.Current.ClockMs, file));
+            if (lines.MoveNext()) heads.Enqueue(lines, (lines.Current.VirtualTimeMs, file));
             else lines.Dispose();
         }
     }

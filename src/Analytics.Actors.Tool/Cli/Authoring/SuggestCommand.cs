@@ -8,6 +8,7 @@ using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Suggest;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -39,6 +40,7 @@ internal sealed class SuggestCommand
             source, topic, last, write, encoding,
         };
         var platform = new KafkaTarget.Options(command);
+        TableOptions.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
             var given = parse.GetValue(source)!;
@@ -81,7 +83,18 @@ internal sealed class SuggestCommand
     private (PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records) OfFile(
         ParseResult parse, PipelineConfiguration pipeline, string file)
     {
-        using var input = RecordedLines.Edited(file, InputFiles.Records(file, parse.GetValue(encoding)));
+        using var opened = InputFile.Open(file, parse.GetValue(encoding));
+        if (opened.Format() is not FileFormat.Json and var format)
+        {
+            var settings = TableOptions.Read(parse, null, parse.GetValue(topic), CancellationToken.None);
+            if (settings.Topic is null) throw new BadArgumentsException($"{file} does not specify a topic. Use --topic NAME.");
+            // An existing declaration must not shape the sample from which a new declaration is generated.
+            var undeclared = pipeline with { Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>() };
+            using var table = TableRecords.Read(undeclared, opened, format, settings);
+            return (pipeline, settings.Topic, [.. table.Records().TakeLast(parse.GetValue(last)).Select(row => row with { Key = null, TimestampMs = null })]);
+        }
+
+        using var input = RecordedLines.Edited(file, opened.Text());
         var records = new RecordedLines(file, parse.GetValue(topic)).Read(input).Where(record => record.IsRecord).ToList();
         var topics = records.Select(record => record.Topic).Distinct().ToList();
         var name = parse.GetValue(topic) ?? (topics is [var only] ? only : null)

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.RecordFiles;
 
 namespace Analytics.Actors.Tool.Cli.Models;
 
@@ -8,9 +8,14 @@ namespace Analytics.Actors.Tool.Cli.Models;
 internal static class FileHistory
 {
     /// <param name="topic">The topic of records that name none. If null, the topic is inferred from the pipeline.</param>
-    public static RecordHistory Open(PipelineConfiguration pipeline, CodeOptions code, string file, string? encoding, string? topic)
+    public static RecordHistory Open(PipelineConfiguration pipeline, CodeOptions code, string file, string? encoding, string? topic) =>
+        Open(pipeline, code, [file], new FileSettings { Encoding = encoding, Topic = topic });
+
+    /// <summary>Reads and validates the files. The operating system removes their temporary copies when the history is collected or the process ends.</summary>
+    /// <param name="files">Each entry is <c>FILE</c> or <c>TOPIC=FILE</c>.</param>
+    public static RecordHistory Open(PipelineConfiguration pipeline, CodeOptions code, IReadOnlyList<string> files, FileSettings settings)
     {
-        using var input = RecordedLines.Edited(file, InputFiles.Records(file, encoding));
-        return new RecordHistory(pipeline, code, RecordDefaults.Apply(pipeline, file, [.. new RecordedLines(file, topic).Read(input)]));
+        var input = RecordInput.Open(pipeline, files, settings);
+        return new RecordHistory(pipeline, code, input.Lines) { File = input.Name, Progress = input.Progress };
     }
 }

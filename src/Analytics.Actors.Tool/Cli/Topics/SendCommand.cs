@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime.ExceptionServices;
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -10,6 +11,7 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
@@ -19,7 +21,8 @@ internal sealed class SendCommand
 {
     private readonly Argument<string[]> places = new("TOPIC FILE")
     {
-        Description = "Target topic and input file. Use - for standard input. Omit the topic if the records specify their own.",
+        Description = "Target topic and input file. Use - for standard input. "
+            + "Omit the topic if the records specify their own, or if the columns of a table identify it.",
         Arity = new ArgumentArity(1, 2),
     };
     private readonly Option<string> form =
@@ -37,12 +40,13 @@ internal sealed class SendCommand
     private readonly Option<int?> create =
         new("--create") { Description = "Create the topic with this many partitions if it does not exist.", HelpName = "PARTITIONS" };
     private readonly Option<bool> now = new("--now") { Description = "Use the current time as the timestamp of every record." };
-
+    private readonly Option<bool> warm = new("--warm") { Description = "Send the records as history. Nodes fill their windows and call no module." };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
 
     public Command Command()
     {
-        var command = new Command("send", "Send records from a file or a pipe to Kafka.") { places, form, encoding, key, create, now };
+        var command = new Command("send", "Send records from a file or a pipe to Kafka.") { places, form, encoding, key, create, now, warm };
+        TableOptions.AddTo(command);
         var platform = new KafkaTarget.Options(command);
         form.AcceptOnlyFromAmong("values", "records", "lines");
         // What follows the topic is a file, which the shell knows itself.
@@ -58,22 +62,36 @@ internal sealed class SendCommand
             if (parse.GetValue(create) is < 1 or > 10_000)
                 throw new BadArgumentsException($"--create {parse.GetValue(create)}: The number of partitions must be between 1 and 10000.");
             var order = new SendRequest(topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
-                parse.GetValue(encoding));
+                parse.GetValue(warm));
+            // Waiting for standard input must not delay an interruption.
+            using var input = await Task.Run(() => new SendInput(file, parse.GetValue(encoding), order.Form == RecordedForm.ByForm), cancellation)
+                .WaitAsync(cancellation).ConfigureAwait(false);
+            var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+            var values = () => new RecordedLines(order.Name, topic, order.Form, isSent: true).Read(input.Open());
             // A mistake on the last line is better known before the first one is sent.
-            var topics = file == "-" ? [] : Check(order);
+            var topics = file == "-" || input.Format != FileFormat.Json ? [] : Check(order, values());
             using var found = await platform.FindAsync(parse, "analytics-send", cancellation).ConfigureAwait(false);
-            using var sending = new SendSession(found, order, parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
-            return await sending.RunAsync(topics, cancellation).ConfigureAwait(false);
+            using var table = input.Format == FileFormat.Json
+                ? null
+                : TableRecords.Read(found.Pipeline, input.File!, input.Format, TableOptions.Read(parse, null, topic, cancellation));
+            var records = table is null ? values : () => Rows(table, order, found, error);
+            if (table?.Count == 0) throw new BadArgumentsException($"{order.Name} contains no records.");
+            using var sending = new SendSession(found, order, output, error);
+            return await sending.RunAsync(table is null ? topics : [table.Topic], records, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics send SCHEDULE-CAR-ORDER order.json
               jq -c '.[]' orders.json | analytics send SCHEDULE-CAR-ORDER -
               analytics send recorded.jsonl --now
+              analytics send history.csv --warm
 
             The input contains either JSON values or saved records; the first value determines which. A value can span several lines
             and is sent byte for byte. A saved record (a line from "analytics records", kcat -J or a similar tool) is sent to the topic
             that it specifies, with its key, headers and timestamp.
+
+            The input can also be a CSV or Parquet table whose columns are named as the topic's fields. Its rows are sent in the order
+            of their event times, which become their Kafka timestamps.
             """);
         return command;
     }
@@ -86,13 +104,26 @@ internal sealed class SendCommand
         _ => RecordedForm.Lines,
     };
 
-    // The topics that the file is for.
-    private static IReadOnlyCollection<string> Check(SendRequest order)
+    // The station is the key of a row, so that the rows of a station share a partition and keep their order.
+    private static IEnumerable<RecordedLine> Rows(TableRecords table, SendRequest order, KafkaTarget platform, TextWriter error)
     {
-        using var input = order.Open();
+        var retainedFromMs = DateTimeOffset.UtcNow.AddDays(-7).ToUnixTimeMilliseconds();
+        if (!order.IsNow && table.Records().First().TimestampMs is { } firstMs && firstMs < retainedFromMs)
+        {
+            error.WriteLine($"The first row is from {RecordTimestamp.Format(firstMs)}. Brokers delete records that are older than the topic's retention.ms "
+                + "(7 days by default) within minutes. Keep the nodes running while you send, or pass --now.");
+        }
+
+        var hasOtherKey = order.Key is not null || platform.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true };
+        return hasOtherKey ? table.Records().Select(row => row with { Key = null }) : table.Records();
+    }
+
+    // The topics that the file is for.
+    private static IReadOnlyCollection<string> Check(SendRequest order, IEnumerable<RecordedLine> records)
+    {
         var count = 0;
         var topics = new SortedSet<string>(StringComparer.Ordinal);
-        foreach (var record in new RecordedLines(order.File, order.Topic, order.Form, isSent: true).Read(input))
+        foreach (var record in records)
         {
             if (!record.IsRecord) continue;
             topics.Add(record.Topic ?? throw NoTopic(order, record));
@@ -106,24 +137,9 @@ internal sealed class SendCommand
         new($"{order.Name}:{record.Line}: The record does not specify a topic. Put the topic before the file: analytics send TOPIC {order.File}");
 
     /// <summary>The parsed arguments of the <c>send</c> command.</summary>
-    private sealed record SendRequest(string? Topic, string File, RecordedForm Form, string? Key, int? Create, bool IsNow, string? Encoding)
+    private sealed record SendRequest(string? Topic, string File, RecordedForm Form, string? Key, int? Create, bool IsNow, bool IsWarm)
     {
         public string Name => File == "-" ? "standard input" : File;
-
-        /// <summary>The input in UTF-8. One in another encoding is read to its end first; any other goes through as it comes.</summary>
-        public Stream Open()
-        {
-            InputFiles.CheckEncoding(Encoding);
-            if (Encoding is null && (File == "-" || !IsWide(File))) return File == "-" ? Console.OpenStandardInput() : System.IO.File.OpenRead(File);
-            return new MemoryStream(System.Text.Encoding.UTF8.GetBytes(InputFiles.Records(File, Encoding)));
-        }
-
-        private static bool IsWide(string file)
-        {
-            using var input = System.IO.File.OpenRead(file);
-            Span<byte> begin = stackalloc byte[2];
-            return input.ReadAtLeast(begin, 2, throwOnEndOfStream: false) == 2 && JsonValues.IsWide(begin);
-        }
     }
 
     /// <summary>
@@ -138,6 +154,8 @@ internal sealed class SendCommand
     {
         private const int InFlightMax = 10_000, NamedMax = 10;
         private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30), MetadataTimeout = TimeSpan.FromSeconds(2);
+
+        private static readonly RecordHeader WarmHeader = new(Header.Warm, "true"u8.ToArray());
 
         private readonly KafkaTarget platform;
         private readonly SendRequest order;
@@ -173,15 +191,14 @@ internal sealed class SendCommand
         }
 
         /// <param name="topics">Those that are known before; others show as they come.</param>
-        public async Task<int> RunAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+        public async Task<int> RunAsync(IReadOnlyCollection<string> topics, Func<IEnumerable<RecordedLine>> records, CancellationToken cancellation)
         {
             foreach (var topic in topics) partitions[topic] = await FindTopicAsync(topic, cancellation).ConfigureAwait(false);
-            var records = new RecordedLines(order.Name, order.Topic, order.Form, isSent: true);
             Exception? wrong = null;
             try
             {
                 // Reading standard input holds its thread up, whatever is cancelled meanwhile.
-                await Task.Run(() => SendAllAsync(records, cancellation), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+                await Task.Run(() => SendAllAsync(records(), cancellation), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
@@ -206,14 +223,13 @@ internal sealed class SendCommand
             room.Dispose();
         }
 
-        private async Task SendAllAsync(RecordedLines records, CancellationToken cancellation)
+        private async Task SendAllAsync(IEnumerable<RecordedLine> records, CancellationToken cancellation)
         {
-            await using var input = order.Open();
             var progress = ProgressLine.ForStderr(error);
             var count = 0L;
             try
             {
-                foreach (var record in records.Read(input))
+                foreach (var record in records)
                 {
                     cancellation.ThrowIfCancellationRequested();
                     progress.Report(() => string.Create(CultureInfo.InvariantCulture, $"{count:#,0} records sent"));
@@ -260,7 +276,7 @@ internal sealed class SendCommand
             var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             var timestampMs = order.IsNow ? nowMs : record.TimestampMs ?? nowMs - (record.AgoMs ?? 0);
             Send(new ReadyRecord(record.Line, new TopicPartition(topic, partition), key, record.Value is null ? default(ReadOnlyMemory<byte>?) : record.Value,
-                record.Headers, timestampMs), isAlone: false);
+                order.IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs), isAlone: false);
         }
 
         private void Send(ReadyRecord record, bool isAlone) => producer.Send(

@@ -1,0 +1,62 @@
+using System.Text;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Texts;
+using Analytics.Actors.Node.Tracing;
+
+namespace Analytics.Actors.Tool.RecordFiles;
+
+/// <summary>The input of <c>send</c>. UTF-8 values from a pipe pass through as they arrive. All other input is available as a file.</summary>
+internal sealed class SendInput : IDisposable
+{
+    private readonly Stream? pipe;
+    private readonly bool isDecoded;
+
+    /// <param name="detectsTables">False if the user has specified the format.</param>
+    public SendInput(string path, string? encoding, bool detectsTables)
+    {
+        InputFiles.CheckEncoding(encoding);
+        if (path == "-")
+        {
+            var input = Console.OpenStandardInput();
+            var first = ReadSome(input);
+            var isFile = encoding is not null || (detectsTables && (InputFile.IsGzip(first) || InputFile.FormatOf(path, first) != FileFormat.Json));
+            var whole = new ChunkStream(Chunks(first, input));
+            if (isFile) File = InputFile.Open(path, encoding, whole);
+            else pipe = whole;
+        }
+        else File = InputFile.Open(path, encoding);
+
+        if (File is null) return;
+        File.Content.Position = 0;
+        Span<byte> beginning = stackalloc byte[2];
+        beginning = beginning[..File.Content.ReadAtLeast(beginning, 2, throwOnEndOfStream: false)];
+        isDecoded = encoding is not null || JsonValues.IsWide(beginning) || InputFile.IsGzip(beginning);
+        if (detectsTables) Format = File.Format();
+    }
+
+    /// <summary>The input as a file, or null if it can be read only once.</summary>
+    public InputFile? File { get; }
+
+    public FileFormat Format { get; }
+
+    /// <summary>Returns the input in UTF-8 from its beginning. This object owns the stream.</summary>
+    public Stream Open()
+    {
+        if (File is null) return pipe!;
+        File.Content.Position = 0;
+        return isDecoded ? new ChunkStream(File.Text().Select(Encoding.UTF8.GetBytes)) : File.Content;
+    }
+
+    public void Dispose() => File?.Dispose();
+
+    private static IEnumerable<byte[]> Chunks(byte[] first, Stream input)
+    {
+        for (var chunk = first; chunk.Length > 0; chunk = ReadSome(input)) yield return chunk;
+    }
+
+    private static byte[] ReadSome(Stream input)
+    {
+        Span<byte> buffer = stackalloc byte[16 * 1024];
+        return buffer[..input.Read(buffer)].ToArray();
+    }
+}
