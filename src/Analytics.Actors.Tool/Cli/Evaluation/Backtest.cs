@@ -27,13 +27,14 @@ internal sealed class Backtest : IOfflineObserver
 {
     private readonly IReadOnlyDictionary<string, IModule> code;
     private readonly BacktestOptions options;
+    private readonly CancellationToken cancellation;
     private readonly List<SeriesScorer> scorers = [];
     private readonly Dictionary<string, (ModuleEvaluation Evaluation, SeriesScorer Scorer, int Index)> targets = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Module, string Station), long> chosenOrigins = [];
 
-    public Backtest(PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options)
+    public Backtest(PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options, CancellationToken cancellation)
     {
-        (this.code, this.options) = (code, options);
+        (this.code, this.options, this.cancellation) = (code, options, cancellation);
         List<ModuleConfiguration> modules = [.. options.Modules.Select(name => pipeline.Modules[name])];
         Modules = [.. modules.Select(module =>
         {
@@ -70,7 +71,7 @@ internal sealed class Backtest : IOfflineObserver
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {
-        if (!targets.TryGetValue(call.Module.Name, out var target)) return OfflineModules.Run(code, call);
+        if (!targets.TryGetValue(call.Module.Name, out var target)) return OfflineModules.Run(code, call, cancellation);
         var (module, station) = (target.Evaluation, call.Input.Station);
         // Items that a device forwards change the station's window without an event of that station.
         Observe(runner, call.Id.Shard, station);
@@ -82,7 +83,7 @@ internal sealed class Backtest : IOfflineObserver
         }
 
         // Calls that are not scored run too, because the module's state and its dependent modules must be as in production.
-        var outcome = OfflineModules.Run(code, call);
+        var outcome = OfflineModules.Run(code, call, cancellation);
         var isRetried = outcome.Kind == CallOutcomeKind.Error && call.Id.Attempt <= call.Module.Retries;
         if (isRetried) return outcome;
         if (runner.NowMs < options.FromMs) module[CallFate.BeforeRange]++;

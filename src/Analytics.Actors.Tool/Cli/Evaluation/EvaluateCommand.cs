@@ -90,16 +90,17 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         var history = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
         foreach (var name in names) CheckModule(history.Pipeline, name);
         await using var code = LocalModules.Load(history.Pipeline, history.Code, error);
-        var backtest = new Backtest(history.Pipeline, code.ByName, new BacktestOptions(names)
+        var options = new BacktestOptions(names)
         {
             FromMs = history.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, KeepsSamples = reportFile is not null,
-        });
+        };
+        var backtest = new Backtest(history.Pipeline, code.ByName, options, cancellation);
         OfflineRun.Run(history, backtest, error, cancellation);
         backtest.Finish();
 
         var results = backtest.Modules;
-        await output.WriteLineAsync(
-            parse.GetValue(json) ? Rendering.Tables.Json(EvaluationJson.Of(results)) : EvaluationText.Of(results, parse.GetValue(stations))).ConfigureAwait(false);
+        var text = parse.GetValue(json) ? Rendering.Tables.Json(EvaluationJson.Of(results)) : EvaluationText.Of(results, parse.GetValue(stations));
+        await output.WriteLineAsync(text).ConfigureAwait(false);
         if (reportFile is not null) await File.WriteAllTextAsync(reportFile, EvaluationReport.Of(results), cancellation).ConfigureAwait(false);
         var unscored = results.Where(module => module.Scores.StationCount == 0).ToList();
         foreach (var module in unscored)
