@@ -41,7 +41,8 @@ internal static class EvaluateCommand
             // Some studies take a minute, because they make a call for each hour and station.
             var progress = ProgressLine.ForStderr(console.Error);
             var request = new StudyRequest(
-                arguments.Directory, arguments.Pipeline, done => progress.Report(() => string.Create(CultureInfo.InvariantCulture, $"{study.Module}: {done:0%}")));
+                arguments.Directory, arguments.Pipeline,
+                done => progress.Report(() => string.Create(CultureInfo.InvariantCulture, $"{study.Module}: {done:0%}")));
             var result = await study.RunAsync(request, cancellation).ConfigureAwait(false);
             progress.Clear();
             if (arguments.IsJson) result.AddTo(report);

@@ -69,7 +69,8 @@ public class BacktestProperties
                 var input = known.Where(row => row.Key > origin - window).ToDictionary();
                 for (var lead = 1; lead <= horizon; lead++)
                 {
-                    if (!Before(origin + lead).TryGetValue(origin + lead, out var actual) || Predict(module, input.Values.Sum(), lead) is not { } forecast) continue;
+                    if (!Before(origin + lead).TryGetValue(origin + lead, out var actual)) continue;
+                    if (Predict(module, input.Values.Sum(), lead) is not { } forecast) continue;
                     var earlier = origin + lead;
                     while (earlier > origin) earlier -= day;
                     values.Add(new Value((rows[0].Station, origin, lead), forecast, actual, input.TryGetValue(earlier, out var baseline) ? baseline : null));

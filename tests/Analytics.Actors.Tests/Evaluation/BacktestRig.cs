@@ -55,10 +55,10 @@ internal sealed class BacktestRig
     public Backtest Backtest { get; }
 
     /// <param name="period">The row's time, in periods since <see cref="StartMs"/>.</param>
-    public void Send(string station, double period, double kw, bool advancesClock = true)
+    public void Send(string station, double period, double kw, int delayPeriods = 0)
     {
         var timeMs = StartMs + (long)(period * periodMs);
-        if (advancesClock) runner.AdvanceTo(timeMs);
+        runner.AdvanceTo(timeMs + delayPeriods * periodMs);
         var row = new { stationId = station, time = DateTime.UnixEpoch.AddMilliseconds(timeMs), kw };
         runner.Record(new TopicPartition("LOAD", 0), offset++, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(row));
     }

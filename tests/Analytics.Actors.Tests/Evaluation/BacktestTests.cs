@@ -43,7 +43,7 @@ public class BacktestTests
             ? throw new InvalidOperationException("try again")
             : new { next = new[] { kw, kw, kw } });
         var rig = new BacktestRig(60, 8, [module]);
-        for (var period = 0; period < 11; period++) rig.Send("S1", period, period, advancesClock: period < 8);
+        for (var period = 0; period < 11; period++) rig.Send("S1", period, period, delayPeriods: 10 - period);
         rig.Finish()[0].Scores.ByLead.Select(lead => lead.All.Count).ShouldBe([3, 2, 1]);
     }
 

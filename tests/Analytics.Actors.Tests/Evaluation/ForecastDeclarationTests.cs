@@ -25,9 +25,11 @@ public class ForecastDeclarationTests
     [InlineData("15min", "gunKw", 96)]
     [InlineData("1d", "kw", 1)]
     [InlineData("1min", "kw", 1_000)]
-    public void The_default_horizon_is_a_day(string period, string series, int horizon) =>
-        Read($$"""{ "values": "next", "of": "{{series}}" }""", period).Configuration.ShouldNotBeNull().Modules["m"].Forecast
-            .ShouldBe(new ForecastConfiguration("next", series) { Topic = "LOAD", Horizon = horizon });
+    public void The_default_horizon_is_a_day(string period, string series, int horizon)
+    {
+        var forecast = Read($$"""{ "values": "next", "of": "{{series}}" }""", period).Configuration.ShouldNotBeNull().Modules["m"].Forecast!;
+        (forecast.Values, forecast.Of, forecast.Topic, forecast.Horizon).ShouldBe(("next", series, "LOAD", horizon));
+    }
 
     [Theory]
     [InlineData("""{ "of": "kw" }""", "LOAD", "values")]

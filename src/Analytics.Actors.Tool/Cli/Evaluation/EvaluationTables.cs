@@ -11,7 +11,8 @@ internal sealed record ScoreTable(IReadOnlyList<string> Columns, IReadOnlyList<I
 internal static class EvaluationTables
 {
     public const string Baseline = "same time yesterday";
-    public const string Legend = "BIAS is forecast minus actual value. SKILL is how much lower the MAE is than that of \"same time yesterday\" in the same periods.";
+    public const string Legend =
+        "BIAS is forecast minus actual value. SKILL is how much lower the MAE is than that of \"same time yesterday\" in the same periods.";
 
     private const int LeadRowsMax = 24;
 

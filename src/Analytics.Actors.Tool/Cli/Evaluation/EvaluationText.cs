@@ -29,7 +29,8 @@ internal static class EvaluationText
         yield return Sentences([EvaluationTables.Legend]);
     }
 
-    private static string Sentences(IEnumerable<string> lines) => Screen.Fit(string.Join('\n', lines.Select(line => Rendering.Tables.Visible(line))), Screen.Width);
+    private static string Sentences(IEnumerable<string> lines) =>
+        Screen.Fit(string.Join('\n', lines.Select(line => Rendering.Tables.Visible(line))), Screen.Width);
 
     private static string Render(ScoreTable table) => Rendering.Tables.Render([table.Columns[0] + "…", .. table.Columns.Skip(1)], table.Rows);
 }
