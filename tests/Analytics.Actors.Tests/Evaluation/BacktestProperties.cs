@@ -97,7 +97,7 @@ public class BacktestProperties
         foreach (var (station, score) in scores.ByStation) ShouldMatch(score, [.. values.Where(value => value.Key.Station == station)]);
     }
 
-    private static void ShouldMatch(Score score, List<Value> values)
+    private static void ShouldMatch(ForecastScores score, List<Value> values)
     {
         ShouldMatch(score.All, [.. values.Select(value => (value.Forecast, value.Actual))]);
         ShouldMatch(score.Compared, [.. values.Where(value => value.Yesterday is not null).Select(value => (value.Forecast, value.Actual))]);

@@ -22,7 +22,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
     {
         Description = "Call the modules only once per station in each such interval, such as 6h.",
         CustomParser = argument => CommandRoot.Duration(argument),
-        HelpName = "DURATION",
+        HelpName = "TIME",
     };
 
     private readonly Option<bool> stations = new("--stations") { Description = "List the scores of all stations." };

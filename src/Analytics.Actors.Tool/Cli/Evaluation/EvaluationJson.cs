@@ -39,10 +39,10 @@ internal static class EvaluationJson
         return json;
     }
 
-    private static JsonObject AddScore(JsonObject json, Score score)
+    private static JsonObject AddScore(JsonObject json, ForecastScores score)
     {
         AddErrors(json, score.All);
-        json["skill"] = score.Skill;
+        json["skill"] = score.Skill();
         json["yesterday"] = AddErrors([], score.Yesterday);
         json["beside_yesterday"] = AddErrors([], score.Compared);
         return json;

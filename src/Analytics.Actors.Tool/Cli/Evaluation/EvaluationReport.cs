@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
@@ -109,10 +110,10 @@ internal static class EvaluationReport
     }
 
     // The modules of one chart cover the same periods, so they have the same baseline.
-    private static List<ChartSeries> Errors(IReadOnlyList<ChartedModule> modules, Func<ScoreBreakdown, IEnumerable<Score>> select) =>
+    private static List<ChartSeries> Errors(IReadOnlyList<ChartedModule> modules, Func<ScoreBreakdown, IEnumerable<ForecastScores>> select) =>
     [
         .. modules.Select(module =>
-            new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(score => score.BesideYesterday.Mae ?? double.NaN)])),
+            new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(score => score.BesideYesterday().Mae ?? double.NaN)])),
         new(EvaluationTables.Baseline, "yesterday", [.. select(modules[0].Scores).Select(score => score.Yesterday.Mae ?? double.NaN)]),
     ];
 

@@ -51,7 +51,7 @@ internal static class EvaluationTables
         var size = (module.Forecast.Horizon + LeadRowsMax - 1) / LeadRowsMax;
         return Breakdown("LEAD", module.Scores.ByLead.Index().Chunk(size).Select(range => KeyValuePair.Create(
             range.Length == 1 ? Lead(range[0].Index) : $"{Lead(range[0].Index)} to {Lead(range[^1].Index)}",
-            range.Aggregate(default(Score), (sum, lead) => sum + lead.Item))));
+            range.Aggregate(default(ForecastScores), (sum, lead) => sum + lead.Item))));
 
         string Lead(int index) => DurationText.Of((index + 1) * module.PeriodMs);
     }
@@ -75,7 +75,7 @@ internal static class EvaluationTables
             : "";
 
     // All scores cover the same periods, so they have the same baseline.
-    private static ScoreTable Summary(IReadOnlyList<(string Name, Score Score)> modules)
+    private static ScoreTable Summary(IReadOnlyList<(string Name, ForecastScores Score)> modules)
     {
         List<IReadOnlyList<string>> rows = [];
         var (all, yesterday) = (modules[0].Score.All, modules[0].Score.Yesterday);
@@ -83,7 +83,7 @@ internal static class EvaluationTables
         if (yesterday.Count > 0)
         {
             var suffix = yesterday.Count < all.Count ? ", where yesterday is known" : "";
-            rows.AddRange(modules.Select(module => Row(module.Name + suffix, module.Score.Compared, module.Score.Skill)));
+            rows.AddRange(modules.Select(module => Row(module.Name + suffix, module.Score.Compared, module.Score.Skill())));
         }
 
         rows.Add(Row(Baseline, yesterday, null));
@@ -92,9 +92,9 @@ internal static class EvaluationTables
         static string[] Row(string name, ErrorSums errors, double? skill) => [name, .. Cells(errors), Percent(skill)];
     }
 
-    private static ScoreTable Breakdown(string key, IEnumerable<KeyValuePair<string, Score>> scores) => new(
+    private static ScoreTable Breakdown(string key, IEnumerable<KeyValuePair<string, ForecastScores>> scores) => new(
         [key, ">PERIODS", ">MAE", ">WAPE", ">BIAS", ">YESTERDAY MAE", ">SKILL"],
-        [.. scores.Select(row => (string[])[row.Key, .. Cells(row.Value.All), Number(row.Value.Yesterday.Mae), Percent(row.Value.Skill)])]);
+        [.. scores.Select(row => (string[])[row.Key, .. Cells(row.Value.All), Number(row.Value.Yesterday.Mae), Percent(row.Value.Skill())])]);
 
     private static string[] Cells(ErrorSums errors) => [Count(errors.Count), Number(errors.Mae), Percent(errors.Wape), Number(errors.Bias)];
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
@@ -7,20 +8,20 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
 {
     public const int TimeBucketsMax = 120;
 
-    private readonly Score[] byLead = new Score[horizon];
-    private readonly Dictionary<string, Score> byStation = new(StringComparer.Ordinal);
-    private Dictionary<long, Score> byTime = [];
+    private readonly ForecastScores[] byLead = new ForecastScores[horizon];
+    private readonly Dictionary<string, ForecastScores> byStation = new(StringComparer.Ordinal);
+    private Dictionary<long, ForecastScores> byTime = [];
 
-    public Score Overall { get; private set; }
+    public ForecastScores Overall { get; private set; }
 
     /// <summary>The scores by lead time. Index 0 is the first period after the input.</summary>
-    public IReadOnlyList<Score> ByLead => byLead;
+    public IReadOnlyList<ForecastScores> ByLead => byLead;
 
     /// <summary>The scores by station id.</summary>
-    public IEnumerable<KeyValuePair<string, Score>> ByStation => byStation.OrderBy(station => station.Key, StringComparer.Ordinal);
+    public IEnumerable<KeyValuePair<string, ForecastScores>> ByStation => byStation.OrderBy(station => station.Key, StringComparer.Ordinal);
 
     /// <summary>The stations with the highest MAE first.</summary>
-    public IEnumerable<KeyValuePair<string, Score>> WorstStations => ByStation.OrderByDescending(station => station.Value.All.Mae);
+    public IEnumerable<KeyValuePair<string, ForecastScores>> WorstStations => ByStation.OrderByDescending(station => station.Value.All.Mae);
 
     public int StationCount => byStation.Count;
 
@@ -28,13 +29,13 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     public long BucketMs { get; private set; } = periodMs;
 
     /// <summary>The scores by the local time at which their interval starts.</summary>
-    public IEnumerable<KeyValuePair<long, Score>> OverTime => byTime.OrderBy(bucket => bucket.Key);
+    public IEnumerable<KeyValuePair<long, ForecastScores>> OverTime => byTime.OrderBy(bucket => bucket.Key);
 
     /// <summary>The local times of the first and the last scored period.</summary>
     public (long FirstMs, long LastMs) Range { get; private set; } = (long.MaxValue, long.MinValue);
 
     /// <param name="localMs">The local time of the forecast period.</param>
-    public void Add(string station, int leadIndex, long localMs, in Score score)
+    public void Add(string station, int leadIndex, long localMs, in ForecastScores score)
     {
         Overall += score;
         byLead[leadIndex] += score;
@@ -48,7 +49,7 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     private void WidenBuckets()
     {
         BucketMs = BucketMs < TimeSpan.MillisecondsPerDay && TimeSpan.MillisecondsPerDay % BucketMs == 0 ? TimeSpan.MillisecondsPerDay : BucketMs * 2;
-        Dictionary<long, Score> merged = [];
+        Dictionary<long, ForecastScores> merged = [];
         foreach (var (startMs, score) in byTime) CollectionsMarshal.GetValueRefOrAddDefault(merged, startMs - startMs % BucketMs, out _) += score;
         byTime = merged;
     }

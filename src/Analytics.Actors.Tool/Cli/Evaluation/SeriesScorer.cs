@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
@@ -63,10 +64,13 @@ internal sealed class SeriesScorer
             else if (double.IsNaN(prediction.Values[lead])) module.PeriodsWithoutForecast++;
             else
             {
-                var (score, localMs) = (Score.Of(prediction.Values[lead], prediction.Yesterday[lead], actual[lead]), origin.LocalMs(lead));
+                var (score, localMs) = (ForecastScores.Of(prediction.Values[lead], prediction.Yesterday[lead], actual[lead]), origin.LocalMs(lead));
                 module.Scores.Add(station, lead, localMs, score);
                 if (module.Common is not null && origin.IsCommon(lead))
-                    module.Common.Add(station, lead, localMs, Score.Of(prediction.Values[lead], origin.Predictions[0]!.Yesterday[lead], actual[lead]));
+                {
+                    var yesterday = origin.Predictions[0]!.Yesterday[lead];
+                    module.Common.Add(station, lead, localMs, ForecastScores.Of(prediction.Values[lead], yesterday, actual[lead]));
+                }
             }
         }
 
