@@ -233,6 +233,7 @@ internal sealed class BatchRegister(
     {
         // Deletions go first, because a removed window may have been reopened.
         entities.AddRange(gone);
+        if (!settings.HasStore) dirty.Clear();
         foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax);
         dirty.Clear();
         gone.Clear();

@@ -8,7 +8,8 @@ namespace Analytics.Actors.Core.Nodes;
 internal static class NullStore
 {
     /// <summary>Settings under which every station stays in memory: of one that left it nothing would come back.</summary>
-    public static ShardSettings WithoutStore(this ShardSettings settings) => settings with { StationsMax = int.MaxValue, PassivateAfterMs = long.MaxValue / 4 };
+    public static ShardSettings WithoutStore(this ShardSettings settings) =>
+        settings with { HasStore = false, StationsMax = int.MaxValue, PassivateAfterMs = long.MaxValue / 4 };
 
     /// <summary>Returns the store's response to an effect; null if the effect does not concern the store.</summary>
     public static NodeMessage? Respond(NodeEffect effect) => effect switch

@@ -78,6 +78,9 @@ internal sealed record ShardSettings
     /// <summary>A station that nothing has needed for so long is passivated, ms.</summary>
     public long PassivateAfterMs { get; init; } = 600_000;
 
+    /// <summary>False if checkpoints are discarded, as in an offline run. A checkpoint then omits the state of windows, stations and batches.</summary>
+    public bool HasStore { get; init; } = true;
+
     /// <summary>Records that may wait for stations to be loaded before the shard stops reading, and their bytes.</summary>
     public int ArrivalsMax { get; init; } = 10_000;
     public long ArrivalBytesMax { get; init; } = 16 * 1024 * 1024;

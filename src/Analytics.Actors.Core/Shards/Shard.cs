@@ -22,7 +22,7 @@ namespace Analytics.Actors.Core.Shards;
 internal sealed class Shard
 {
     /// <summary>How often windows are swept for entries past their TTL, in ms. Calls check the TTL themselves when they capture their input.</summary>
-    private const long SweepIntervalMs = 60_000;
+    public const long SweepIntervalMs = 60_000;
 
     private readonly ShardSettings settings;
     private readonly RecordCursor cursor;
@@ -139,11 +139,17 @@ internal sealed class Shard
     public double Fullness => backlog.Fullness;
 
     /// <summary>When the shard's next timer is due, in ms; null if it has none.</summary>
-    public long? NextDueMs
+    public long? NextDueMs => Math.Min(SweepDueMs, TimerDueMs);
+
+    /// <summary>When the windows are next swept, in ms.</summary>
+    public long SweepDueMs => sweptMs + SweepIntervalMs;
+
+    /// <summary>When the next timer other than the sweep is due, in ms; <see cref="long.MaxValue"/> if there is none.</summary>
+    public long TimerDueMs
     {
         get
         {
-            var due = sweptMs + SweepIntervalMs;
+            var due = long.MaxValue;
             if (logs.NextDueMs is { } moved) due = Math.Min(due, moved);
             if (stations.NextDueMs is { } station) due = Math.Min(due, station);
             if (Batches.NextDueMs is { } batch) due = Math.Min(due, batch);
@@ -317,7 +323,7 @@ internal sealed class Shard
             Shard = Id,
             Epoch = Epoch,
             Number = CheckpointNumber,
-            ShardState = recovery.Save(),
+            ShardState = settings.HasStore ? recovery.Save() : [],
             Entities = entities,
             Positions = logs.TakeChanged(),
             DedupOffsets = DedupOffsets.TakeChanged(),

@@ -280,7 +280,8 @@ internal sealed class ShardStations
         foreach (var station in changed)
         {
             (station.SavedIn, station.IsListed) = (checkpoint, false);
-            StationRows.SaveChanged(station, entities);
+            if (settings.HasStore) StationRows.SaveChanged(station, entities);
+            else StationRows.SkipChanged(station, entities);
         }
 
         changed.Clear();

@@ -64,6 +64,15 @@ internal static class StationRows
         station.Saved();
     }
 
+    /// <summary>Like <see cref="SaveChanged"/>, but omits the windows and the pending calls, for a shard that has no store.</summary>
+    internal static void SkipChanged(Station station, List<EntityState> entities)
+    {
+        ModuleStateRows.SaveChanged(station, entities);
+        ForecastRows.SaveChanged(station, entities);
+        station.SavedWakeMs = station.NextDueMs;
+        station.Saved();
+    }
+
     /// <summary>Deletes all rows of a station that has gone.</summary>
     internal static void Delete(Station station, List<EntityState> entities)
     {

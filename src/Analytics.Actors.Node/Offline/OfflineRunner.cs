@@ -28,16 +28,31 @@ internal sealed class OfflineRunner
     private readonly ShardSettings settings;
     private readonly Dictionary<TopicPartition, long> nextOffsets = [];
     private readonly Dictionary<TopicPartition, SourceOpening> sources = [];
-    private readonly Queue<Action> work = new();
+    private readonly HashSet<string> loopedTopics;
+    private readonly bool skipsIdleWork;
 
-    public OfflineRunner(PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1)
+    // A message for the core, or an output that returns as a source record.
+    private readonly Queue<(NodeMessage? Message, OutboxEntry? Output)> work = new();
+    private readonly List<NodeEffect> effects = [];
+    private readonly List<ShardEvent> events = [];
+    private readonly List<RoutedRun> runs = [];
+    private readonly LogRecord[] oneRecord = new LogRecord[1];
+
+    /// <param name="skipsIdleWork">
+    /// True for a long history. The runner then omits the checkpoints and sweeps that nothing waits for. Module inputs stay the same, but an event that
+    /// reports expired data may come later.
+    /// </param>
+    public OfflineRunner(PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1, bool skipsIdleWork = false)
     {
+        this.skipsIdleWork = skipsIdleWork;
+        // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
+        loopedTopics = pipeline.SourceTopics.Select(topic => topic.Name).Where(topic => !pipeline.IsLocalOutput(topic)).ToHashSet(StringComparer.Ordinal);
         this.pipeline = pipeline;
         this.observer = observer;
         NowMs = startMs;
         settings = new ShardSettings { Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true }.WithoutStore();
-        // Every change is committed at once, so that effects appear together with their cause.
-        core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = 0, UrgentIntervalMs = 0 });
+        // Outputs are committed at once, so that effects appear together with their cause.
+        core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });
         reader = new RunBuilder(_ => settings);
         Handle(new ShardsAssigned(Enumerable.Range(0, shards).Select(shard => new ShardId(shard)).ToList()));
         Drain();
@@ -61,7 +76,7 @@ internal sealed class OfflineRunner
         Drain();
     }
 
-    /// <summary>Supplies the outcome of a call for which the observer returned none.</summary>
+    /// <summary>Supplies the outcome of a call for which the observer returned none. Do not call it from a method of the observer.</summary>
     public void Return(CallId call, CallOutcome outcome)
     {
         Handle(new CallReturned(call, outcome, true));
@@ -84,12 +99,19 @@ internal sealed class OfflineRunner
     {
         while (core.NextDueMs is { } due && due <= untilMs)
         {
-            NowMs = Math.Max(NowMs, due);
+            NowMs = Math.Max(NowMs, skipsIdleWork ? AfterIdleSweeps(due, untilMs) : due);
             Handle(new TimePassed());
             Drain();
         }
 
         NowMs = Math.Max(NowMs, untilMs);
+    }
+
+    // Of several consecutive sweeps, only the last two matter: one drops the expired entries, and the next one removes the stations that are empty.
+    private long AfterIdleSweeps(long dueMs, long untilMs)
+    {
+        foreach (var shard in core.Running) untilMs = Math.Min(untilMs, shard.SweepDueMs == dueMs ? shard.TimerDueMs : dueMs);
+        return dueMs + Math.Max(0, (untilMs - dueMs) / Shard.SweepIntervalMs - 1) * Shard.SweepIntervalMs;
     }
 
     private void Route(LogRecord record)
@@ -108,22 +130,29 @@ internal sealed class OfflineRunner
         var next = nextOffsets.GetValueOrDefault(partition, offset);
         if (offset < next) return;
         nextOffsets[partition] = offset + 1;
-        List<RoutedRun> runs = [];
-        reader.Read(opening, next, [record], offset + 1, offset + 1, runs);
-        work.Enqueue(() => Handle(new RunArrived(runs.Single(), FetchStream.Front)));
+        runs.Clear();
+        oneRecord[0] = record;
+        reader.Read(opening, next, oneRecord, offset + 1, offset + 1, runs);
+        Post(new RunArrived(runs.Single(), FetchStream.Front));
     }
+
+    private void Post(NodeMessage message) => work.Enqueue((message, null));
 
     private void Drain()
     {
-        while (work.TryDequeue(out var next)) next();
+        while (work.TryDequeue(out var next))
+        {
+            if (next.Output is not { } entry) Handle(next.Message!);
+            else Route(new LogRecord(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry)));
+        }
     }
 
     private void Handle(NodeMessage message)
     {
-        List<NodeEffect> effects = [];
+        effects.Clear();
+        events.Clear();
         core.Handle(message, NowMs, effects);
         core.Settle(NowMs, effects);
-        List<ShardEvent> events = [];
         core.TakeEvents(events);
         foreach (var happened in events) observer.OnEvent(this, happened);
         foreach (var effect in effects) Execute(effect);
@@ -131,17 +160,17 @@ internal sealed class OfflineRunner
 
     private void Execute(NodeEffect effect)
     {
-        if (NullStore.Respond(effect) is { } answer) work.Enqueue(() => Handle(answer));
+        if (NullStore.Respond(effect) is { } answer) Post(answer);
         switch (effect)
         {
             case SendMessage send:
-                work.Enqueue(() => Handle(new MessageArrived(send.Message)));
+                Post(new MessageArrived(send.Message));
                 break;
             case SendOutputs send:
                 foreach (var entry in send.Entries) Send(send, entry);
                 break;
             case BeginCall begin:
-                if (observer.OnCall(this, begin.Call) is { } outcome) work.Enqueue(() => Handle(new CallReturned(begin.Call.Id, outcome, true)));
+                if (observer.OnCall(this, begin.Call) is { } outcome) Post(new CallReturned(begin.Call.Id, outcome, true));
                 break;
             case Warn warn:
                 throw new InvalidOperationException(warn.Text);
@@ -152,12 +181,7 @@ internal sealed class OfflineRunner
 
     private void Send(SendOutputs send, OutboxEntry entry)
     {
-        work.Enqueue(() => Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence)));
-        // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
-        if (pipeline.SourceTopics.Any(topic => topic.Name == entry.Destination.Topic && !pipeline.IsLocalOutput(topic.Name)))
-        {
-            var origin = Header.OriginOf(entry);
-            work.Enqueue(() => Route(new LogRecord(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: origin)));
-        }
+        Post(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
+        if (loopedTopics.Contains(entry.Destination.Topic)) work.Enqueue((null, entry));
     }
 }

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tool.Examples;
 internal sealed class ParquetTable(string path) : IDisposable
 {
     public const int ColumnsMax = 2_000;
-    private const int GroupRowsMax = 4_096, GroupBytesMax = 32 * 1024 * 1024, CellBytes = 16;
+    private const int GroupRowsMax = 1_024, GroupBytesMax = 32 * 1024 * 1024, CellBytes = 16;
 
     private readonly List<string> names = [];
     private readonly List<ColumnType> types = [];

@@ -18,6 +18,7 @@ internal static class OfflineRun
     {
         var progress = ProgressLine.ForStderr(error);
         var summary = new OfflineSummary(history.Pipeline, history.File);
+        var watched = summary.Watch(new GuardedObserver(observer, cancellation));
         OfflineRunner? runner = null;
         var records = 0L;
         var describe = () => history.Progress() is { } done
@@ -28,8 +29,8 @@ internal static class OfflineRun
             foreach (var line in history.Lines)
             {
                 cancellation.ThrowIfCancellationRequested();
-                var timeMs = line.ClockMs;
-                runner ??= new OfflineRunner(history.Pipeline, summary.Watch(new GuardedObserver(observer, cancellation)), Math.Max(0, timeMs));
+                var timeMs = line.VirtualTimeMs;
+                runner ??= new OfflineRunner(history.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true);
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
                 line.ApplyTo(runner);
