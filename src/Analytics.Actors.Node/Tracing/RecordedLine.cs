@@ -41,6 +41,9 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     /// <summary>The raw Kafka timestamp, which may not be a valid time.</summary>
     public long? TimestampMs { get; init; }
 
+    /// <summary>The virtual time at which the record is applied, in Unix milliseconds. If null, the timestamp sets that time.</summary>
+    public long? ClockMs { get; init; }
+
     /// <summary>Set if the value was in the format of a schema registry.</summary>
     public EncodedValue? Encoded { get; init; }
 
