@@ -56,8 +56,18 @@ internal static class PipelineReader
         var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase);
         var topics = ReadTopics(root.Section("topics"), outputs, lookups, timeZone);
         var stationTimeZone = ReadStationTimeZone(root, topics);
+        // A station 0 that one topic admits can appear in the results of every module.
+        var hasZeroId = topics.Values.Any(topic => topic.AllowsZeroId);
         foreach (var (name, topic) in topics.ToList())
-            topics[name] = topic with { IdCase = idCase, TimeZoneField = stationTimeZone?.Topic == name ? stationTimeZone.Member : null };
+        {
+            topics[name] = topic with
+            {
+                IdCase = idCase, TimeZoneField = stationTimeZone?.Topic == name ? stationTimeZone.Member : null,
+                AllowsZeroId = topic.AllowsZeroId || (hasZeroId && topic.OutputOf is not null),
+            };
+            if (topic is { AllowsZeroId: true, Lookup.Name: { } lookup }) lookups[lookup] = lookups[lookup] with { AllowsZeroId = true };
+        }
+
         var (sources, deviceWindows) = SourceGrouping.Resolve(topics, lookups, root);
         root.Close();
         if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");

@@ -25,6 +25,7 @@ internal static class SourceGrouping
             var settings = members[0] with
             {
                 Name = group.Key,
+                AllowsZeroId = members.Exists(topic => topic.AllowsZeroId),
                 Keyed = Shared("keyed", topic => topic.Keyed),
                 Start = Shared("start", topic => topic.Start),
                 WarmMs = Shared("warm", topic => topic.WarmMs),
@@ -74,6 +75,6 @@ internal static class SourceGrouping
         Name = name, Source = views[0].SourceName, Transform = views[0].Transform, Unwrap = views[0].Unwrap, IdCase = views[0].IdCase,
         Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [OcppPresets.ChargerField],
         TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null), LatenessMs = views.Max(view => view.LatenessMs),
-        OcppViews = views, IsDeviceWindow = true, IsDerived = true, Triggers = false,
+        OcppViews = views, IsDeviceWindow = true, IsDerived = true, Triggers = false, AllowsZeroId = views.Exists(view => view.AllowsZeroId),
     };
 }

@@ -19,7 +19,8 @@ internal static class RecordKey
     private static ReadOnlyMemory<byte>? ReadRawId(TopicConfiguration topic, ReadOnlyMemory<byte> key)
     {
         var first = JsonScanner.At(key.Span, JsonScanner.SkipSpace(key.Span, 0));
-        if (first is not ((byte)'{' or (byte)'[' or (byte)'"')) return StationIds.ReadText(key.Span, out var text) is null ? text.ToArray() : None;
+        if (first is not ((byte)'{' or (byte)'[' or (byte)'"'))
+            return StationIds.ReadText(key.Span, out var text, topic.AllowsZeroId) is null ? text.ToArray() : None;
         var value = Unwrapping.ValueOfConnect(key);
         if (value.Span.StartsWith("{"u8))
         {
@@ -29,7 +30,9 @@ internal static class RecordKey
         }
 
         var end = JsonScanner.SkipValue(value.Span, 0, 0);
-        return end == value.Length && StationIds.Read(value.Span, JsonScanner.Kind(value.Span[0]), out var id) is null ? id.ToArray() : None;
+        return end == value.Length && StationIds.ReadStation(value.Span, JsonScanner.Kind(value.Span[0]), topic.AllowsZeroId, out var id) is null
+            ? id.ToArray()
+            : None;
     }
 
     /// <summary>
@@ -40,7 +43,8 @@ internal static class RecordKey
     public static Rejection? FindStation(EnvelopePlan plan, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> item, out ReadOnlyMemory<byte> station)
     {
         station = default;
-        if (key.IsEmpty || ReadRawId(plan.Topic, key) is not { } named) return plan.NoId;
+        if (key.IsEmpty || ReadRawId(plan.Topic, key) is not { } named)
+            return key.Span.Trim((byte)'"').SequenceEqual("0"u8) ? plan.NoId with { Detail = $"{plan.NoId.Detail} {StationIds.ZeroAdvice}" } : plan.NoId;
         if (!plan.Topic.Keyed && ContainsValue(item, named.Span))
             return plan.NoId with
             {

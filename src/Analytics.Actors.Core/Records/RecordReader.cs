@@ -227,7 +227,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             var slice = candidates[path];
             isNull |= slice.IsPresent;
             if (!slice.HasValue) continue;
-            var fault = StationIds.Read(slice.Of(json), slice.Kind, out var id);
+            var fault = StationIds.ReadStation(slice.Of(json), slice.Kind, plan.Topic.AllowsZeroId, out var id);
             if (fault is null)
             {
                 station = StationIds.InCase(json.Overlaps(id, out var at) ? record.Slice(at, id.Length) : id.ToArray(), plan.Topic.IdCase);

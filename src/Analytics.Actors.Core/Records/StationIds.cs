@@ -10,12 +10,17 @@ namespace Analytics.Actors.Core.Records;
 
 /// <summary>
 /// Validates and normalizes station ids and device codes. An id is a string of 1 to 256 UTF-8 bytes, or an integer with its exact digits (1001.0 is
-/// accepted too). Padding is trimmed, but strings are otherwise unchanged: "01", "1.0" and "1" are three different ids. Zero, fractions, booleans,
-/// null, lists and objects are invalid, as are values that have lost digits or characters.
+/// accepted too). Padding is trimmed, but strings are otherwise unchanged: "01", "1.0" and "1" are three different ids. Fractions, booleans,
+/// null, lists and objects are invalid, as are values that have lost digits or characters. Zero is valid only for the stations of a topic that allows it.
 /// </summary>
 internal static class StationIds
 {
     public const int BytesMax = 256;
+
+    /// <summary>The advice for a rejected station id 0.</summary>
+    public const string ZeroAdvice = "If 0 is a real station, set \"allowZeroId\": true in the topic's declaration.";
+
+    private const string ZeroProblem = "0 represents a missing id";
 
     // An escape spells up to three bytes with six, so the longest spelling of 256 bytes is 6 x 256 with its quotes.
     private const int SpellingMax = 6 * BytesMax + 2;
@@ -40,13 +45,30 @@ internal static class StationIds
         return ReadUnusual(TypedValue.Of(json), out id) is { } problem ? $"{JsonText.Display(json)} is not a valid id: {problem}." : null;
     }
 
+    /// <summary>Reads a station id, which may be 0 if the topic allows it.</summary>
+    /// <returns>Null, or what is wrong with the id.</returns>
+    public static string? ReadStation(ReadOnlySpan<byte> json, JsonTokenType kind, bool allowsZero, out ReadOnlySpan<byte> id)
+    {
+        // An allowed 0 must not allocate the text of a rejection.
+        if (allowsZero && json is [(byte)'0'] or [(byte)'"', (byte)'0', (byte)'"'])
+        {
+            id = json.Slice(json.Length / 2, 1);
+            return null;
+        }
+
+        if (Read(json, kind, out id) is not { } problem) return null;
+        if (ReadUnusual(TypedValue.Of(json), out id) != ZeroProblem) return problem;
+        id = id[^1..];
+        return allowsZero ? null : $"{problem} {ZeroAdvice}";
+    }
+
     /// <summary>Reads an id that is a text of its own, such as a record's key.</summary>
     /// <returns>Null, or what is wrong with it.</returns>
-    public static string? ReadText(ReadOnlySpan<byte> text, out ReadOnlySpan<byte> id)
+    public static string? ReadText(ReadOnlySpan<byte> text, out ReadOnlySpan<byte> id, bool allowsZero = false)
     {
         id = LenientText.Trim(text);
         if (id.IsEmpty) return "it is empty";
-        if (id.SequenceEqual("0"u8)) return "0 represents a missing id";
+        if (!allowsZero && id.SequenceEqual("0"u8)) return ZeroProblem;
         if (id.Length > BytesMax) return $"it is longer than {BytesMax} bytes";
         if (!Utf8.IsValid(id)) return "it is not valid UTF-8";
         if (id.IndexOf("\uFFFD"u8) >= 0) return "it contains a corrupted character";
@@ -103,7 +125,7 @@ internal static class StationIds
             if (id.TrimStart((byte)'-').Length > DigitsOfDouble) return "a floating-point number of this length has lost digits. Send the id as a string";
         }
 
-        if (id.TrimStart((byte)'-').SequenceEqual("0"u8)) return "0 represents a missing id";
+        if (id.TrimStart((byte)'-').SequenceEqual("0"u8)) return ZeroProblem;
         return id.Length > BytesMax ? $"it is longer than {BytesMax} bytes" : null;
     }
 }

@@ -19,6 +19,7 @@ internal static class RoutingRules
             // Where nothing is unwrapped the text is that of earlier releases, whose stores have pinned it.
             var unwrap = topic.Unwrap.Count == 0 ? "" : $"; unwrap {string.Join(", ", topic.Unwrap.Select(Wrappings.NameOf))}";
             var idCase = topic.IdCase == IdCase.Sensitive ? "" : $"; ids {topic.IdCase}";
+            var zeroId = topic.AllowsZeroId ? "; id 0 allowed" : "";
             var registry = topic.Registry == RegistryUse.Both ? "" : $"; registry {topic.Registry}";
             // The order of a source's readers determines the indexes of their items.
             var derived = !pipeline.Sources.TryGetValue(topic.SourceName, out var source) ? ""
@@ -26,7 +27,7 @@ internal static class RoutingRules
                     + $"ocpp {topic.Ocpp}; lookup {topic.Lookup?.Name}; keyed {source.Topic.Keyed}; registry {source.Topic.Registry}";
             rules.Add(new($"topic {topic.Name}",
                 $"envelope {envelope}; station {string.Join(" or ", topic.StationPaths)}; scope {topic.Scope}; keyed {topic.Keyed}{unwrap}{idCase}{registry}"
-                + derived));
+                + zeroId + derived));
         }
 
         foreach (var module in pipeline.Modules.Values.OrderBy(module => module.Name, StringComparer.Ordinal))

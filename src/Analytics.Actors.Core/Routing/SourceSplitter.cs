@@ -193,7 +193,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         var found = StationOfEntry.First(item.Span);
         ReadOnlySpan<byte> station = default;
         var problem = !found.IsPresent ? "The field is absent. Set it to null to remove an entry."
-            : found.HasValue ? StationIds.Read(found.Of(item.Span), found.Kind, out station) : null;
+            : found.HasValue ? StationIds.ReadStation(found.Of(item.Span), found.Kind, lookup.AllowsZeroId, out station) : null;
         if (problem is null) Add(lookup, device, LookupItems.Assignment(StationIds.InCase(Encoding.UTF8.GetString(station), lookup.IdCase), owner));
         else Reject(lookup, new RejectedItem(0, new Rejection("invalid-id", $"{LookupReader.StationField}: {problem}"), item));
     }

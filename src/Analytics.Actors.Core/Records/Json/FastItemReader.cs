@@ -17,6 +17,7 @@ internal sealed class FastItemReader
     private readonly bool isUsable;
     private readonly bool isLocated;
     private readonly IdCase idCase;
+    private readonly bool allowsZeroId;
     private ReadOnlyMemory<byte> item;
     private JsonSlice station;
     private int stationRank;
@@ -28,6 +29,7 @@ internal sealed class FastItemReader
         var flat = members.Flat;
         isUsable = envelope.AllowsFastPath;
         idCase = topic.IdCase;
+        allowsZeroId = topic.AllowsZeroId;
         isLocated = flat is not null;
         found = new JsonSlice[members.SlotCount];
         var all = envelope.Roles.Select(role => role.Name).Concat((flat ?? []).Select(member => member.Name)).DistinctBy(Convert.ToHexString).ToList();
@@ -43,7 +45,7 @@ internal sealed class FastItemReader
         item = default;
         var json = record.Span;
         if (!isUsable || (!TryWalkDense(json) && !TryWalk(json))) return false;
-        if (!station.IsPresent || !Utf8.IsValid(json) || StationIds.Read(station.Of(json), station.Kind, out id) is not null) return false;
+        if (!station.IsPresent || !Utf8.IsValid(json) || StationIds.ReadStation(station.Of(json), station.Kind, allowsZeroId, out id) is not null) return false;
         if (!StationIds.IsInCase(id, idCase)) return false;
         item = record;
         return true;

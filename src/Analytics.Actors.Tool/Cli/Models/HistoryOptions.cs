@@ -12,7 +12,8 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <summary>The options that select the past records of an offline command, from a file or from Kafka.</summary>
 internal sealed class HistoryOptions
 {
-    private readonly Option<string?> records = new("--records") { Description = "Read the records from this file instead of Kafka.", HelpName = "FILE" };
+    private readonly Option<string[]> records =
+        new("--records") { Description = $"Read this file instead of Kafka. {TableOptions.RecordsHelp}", HelpName = "FILE" };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly Option<string?> topic = CommandRoot.TopicOption();
     private readonly TimeRangeOptions times = new("Use the module calls");
@@ -21,11 +22,12 @@ internal sealed class HistoryOptions
     public HistoryOptions(Command command)
     {
         foreach (var option in (Option[])[records, times.Since, times.Until, topic, encoding]) command.Add(option);
+        TableOptions.AddTo(command);
         kafka = new KafkaTarget.Options(command);
     }
 
     /// <summary>Returns true if the command line selects records.</summary>
-    public bool IsGiven(ParseResult parse) => (parse.GetValue(records) ?? parse.GetValue(times.Since)) is not null;
+    public bool IsGiven(ParseResult parse) => parse.GetValue(records) is [_, ..] || parse.GetValue(times.Since) is not null;
 
     /// <summary>Opens the records that the modules and their dependencies read.</summary>
     /// <exception cref="BadArgumentsException">A module is unknown, or the options select no records.</exception>
@@ -33,7 +35,7 @@ internal sealed class HistoryOptions
     {
         cancellation.ThrowIfCancellationRequested();
         var nowMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
-        if (parse.GetValue(records) is { } file) return OpenFile(parse, file, modules, nowMs);
+        if (parse.GetValue(records) is [_, ..] files) return OpenFiles(parse, files, modules, nowMs, cancellation);
         if (!IsGiven(parse)) throw new BadArgumentsException("Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d.");
         if (Array.Find([topic, encoding], option => parse.GetValue(option) is not null) is { } fileOption)
             throw new BadArgumentsException($"{fileOption.Name} applies only to a file. Remove it, or add --records FILE.");
@@ -52,12 +54,13 @@ internal sealed class HistoryOptions
             throw new BadArgumentsException($"The pipeline has no module {unknown}.{UsageErrors.DidYouMean(unknown, pipeline.Modules.Keys)}");
     }
 
-    private RecordHistory OpenFile(ParseResult parse, string file, IReadOnlyList<string> modules, long nowMs)
+    private RecordHistory OpenFiles(ParseResult parse, string[] files, IReadOnlyList<string> modules, long nowMs, CancellationToken cancellation)
     {
         var (pipeline, code) = kafka.LocalFiles(parse);
         RequireModules(pipeline, modules);
         var range = times.Read(parse, pipeline.TimeZone, nowMs);
-        var history = FileHistory.Open(OfflineModules.Only(pipeline, modules), code, file, parse.GetValue(encoding), parse.GetValue(topic));
+        var history = FileHistory.Open(
+            OfflineModules.Only(pipeline, modules), code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
         return history with
         {
             FromMs = range.SinceMs ?? history.FromMs,
