@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -196,10 +197,10 @@ internal sealed class SourceOpener : IAsyncDisposable
         counts = there;
     }
 
-    // Event-time windows need the log end offsets to distinguish a station that sent nothing from records that are still unread.
+    // Event-time windows and sampled grids need the log end offsets to distinguish a station that sent nothing from records that are still unread.
     private async Task PostLogEndsAsync()
     {
-        var gathered = settings.Pipeline.Spans.Keys.Select(name => PipelineRules.ParseSpanName(name).Topic).Distinct(StringComparer.Ordinal).ToList();
+        var gathered = SourceProgress.WatchedTopics(settings.Pipeline).ToList();
         if (gathered.Count == 0) return;
         var known = counts;
         var askedMs = time.GetUtcNow().ToUnixTimeMilliseconds();

@@ -1,0 +1,42 @@
+using Analytics.Actors.Tests.CoreRules;
+using Analytics.Actors.Tests.Http;
+using Analytics.Actors.Tests.Pipeline;
+
+namespace Analytics.Actors.Tests.Hosting;
+
+/// <summary>
+/// Tests that a complete node closes the periods and event-time windows of a station that has stopped sending. The timers wait for the log end offsets,
+/// which only the host can supply.
+/// </summary>
+[Trait("Category", "Slow")]
+public sealed class IdleStationNodeTests : IDisposable
+{
+    private const string Grid = """
+        "time": "at", "period": "1s", "window": 2, "shape": { "kind": "grid", "times": "at", "rowSeries": [{ "from": "kw", "kind": "gauge" }] }
+        """;
+    private const string Entries = """ "time": "at", "window": 2 """, WindowTrigger = """, "trigger": { "window": "1s" }""";
+
+    private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("idle-");
+
+    public void Dispose() => folder.Delete(recursive: true);
+
+    [Theory]
+    [InlineData("METER", Grid, "")]
+    [InlineData("raw", Grid, "")]
+    [InlineData("METER", Entries, WindowTrigger)]
+    [InlineData("raw", Entries, WindowTrigger)]
+    public async Task The_only_record_of_a_station_gets_a_result(string source, string topic, string trigger)
+    {
+        var pipeline = PipelineFiles.Valid(SmallPipelines.Build(
+            $$""" "METER": { {{(source == "METER" ? "" : $"\"source\": \"{source}\",")}} "start": "earliest", {{topic}} } """,
+            $$""" "summary": { "topics": ["METER"]{{trigger}} } """));
+        using var broker = LiveNode.StartBroker(pipeline);
+        await using var node = new LiveNode(broker, folder.FullName, pipeline, TestModule.Summary("summary"));
+        await node.StartAsync();
+        await using var platform = new Platform(broker, pipeline);
+
+        await platform.SendAsync(source, $$"""{"stationId": "S1", "at": {{DateTimeOffset.UtcNow.ToUnixTimeSeconds() * 1_000 + 100}}, "kw": 7}""");
+
+        (await platform.ReadAsync("MODULE-OUTPUT-SUMMARY", 1))[0].ToJsonString().ShouldContain("\"station_id\":\"S1\"");
+    }
+}
