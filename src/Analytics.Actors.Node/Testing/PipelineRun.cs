@@ -38,7 +38,7 @@ public sealed class PipelineRun
         var pipeline = InputFiles.Pipeline(pipelineFile);
         await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), Console.Error);
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
-        foreach (var module in modules) all[module.Name] = module;
+        foreach (var module in modules) all[module.Name] = ModuleVersions.WithVersion(module);
         return Run(pipeline, all, "records", records);
     }
 

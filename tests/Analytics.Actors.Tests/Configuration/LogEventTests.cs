@@ -31,7 +31,8 @@ public partial class LogEventTests
         """;
 
     // Each template of these events is a method of its own, with the same id and name.
-    private static readonly string[] EventsWithSeveralTemplates = ["ModuleLoaded", "ModuleOutput", "NodeWaits", "PipelineNotReloaded", "PipelineReloaded", "StoreUpgraded"];
+    private static readonly string[] EventsWithSeveralTemplates =
+        ["ModuleLoaded", "ModuleOutput", "NodeWaits", "PipelineNotReloaded", "PipelineReloaded", "StoreUpgraded"];
 
     private static readonly List<(MethodInfo Method, LoggerMessageAttribute Event)> Declarations =
     [

@@ -199,6 +199,21 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_module_that_cannot_start_another_process_keeps_running()
+    {
+        Start(processes: 2, threads: 1);
+        Call("a", "b", "c");
+        workers[0].Ready();
+        Pass(TimeSpan.FromMilliseconds(200));
+        workers[1].Fail("ValueError: the model is corrupt");
+        group!.Status.Failure.ShouldBeNull();
+        warnings.ShouldHaveSingleItem().ShouldContain("cannot start another worker process");
+        foreach (var station in (string[])["a", "b", "c"]) workers[0].Complete(station);
+        answers.ShouldBe(["a: Result", "b: Result", "c: Result"]);
+        workers.Count.ShouldBe(2);
+    }
+
+    [Fact]
     public void A_module_that_never_gets_ready_is_ended()
     {
         Start(processes: 1, threads: 1);

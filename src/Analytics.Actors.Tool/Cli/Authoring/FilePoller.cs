@@ -10,6 +10,15 @@ internal sealed class FilePoller(IReadOnlyList<string> folders, IReadOnlyList<st
     private static readonly EnumerationOptions Visible = new() { RecurseSubdirectories = true, MaxRecursionDepth = 8, IgnoreInaccessible = true };
 
     private Dictionary<string, (DateTime, long)> known = Scan(folders, files);
+    private IReadOnlyList<string?> watched = files;
+
+    /// <summary>Also watches these files from now on.</summary>
+    public void Add(IEnumerable<string> paths)
+    {
+        List<string?> added = [.. paths.Except(watched)];
+        watched = [.. watched, .. added];
+        foreach (var (path, stamp) in Scan([], added)) known.TryAdd(path, stamp);
+    }
 
     /// <summary>Waits until a file is not as it was the last time, and no more is written to any.</summary>
     /// <returns>One that was saved, or is gone.</returns>
@@ -17,13 +26,13 @@ internal sealed class FilePoller(IReadOnlyList<string> folders, IReadOnlyList<st
     {
         while (true)
         {
-            var now = Scan(folders, files);
+            var now = Scan(folders, watched);
             if (now.Except(known).Concat(known.Except(now)).Select(file => file.Key).FirstOrDefault() is { } changed)
             {
                 for (known = now; ; known = now)
                 {
                     await Task.Delay(Interval, time, cancellation).ConfigureAwait(false);
-                    now = Scan(folders, files);
+                    now = Scan(folders, watched);
                     if (now.Count == known.Count && !now.Except(known).Any()) return changed;
                 }
             }

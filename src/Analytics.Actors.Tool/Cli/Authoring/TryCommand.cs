@@ -18,7 +18,7 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// <summary>The <c>modules try</c> command: calls one module locally, the same way as a node would.</summary>
 internal sealed class TryCommand
 {
-    private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LoadLimit = WorkerGroup.StartLimit + TimeSpan.FromSeconds(5);
 
     private readonly Argument<string> name = new("NAME") { Description = "Module name in the pipeline file." };
     private readonly Option<string?> records = new("--records")
@@ -41,7 +41,10 @@ internal sealed class TryCommand
     };
     private readonly Option<string?> config = CommandRoot.ConfigOption();
     private readonly Option<string[]> set = CommandRoot.SetOption();
-    private readonly Option<bool> watch = new("--watch") { Description = "Call the module again whenever its code, or code next to it, is saved." };
+    private readonly Option<bool> watch = new("--watch")
+    {
+        Description = "Call the module again whenever its code, code next to it or one of its \"files\" is saved.",
+    };
     private readonly CliContext desk;
     private readonly ApiView look;
     private readonly Command command;
@@ -99,7 +102,9 @@ internal sealed class TryCommand
             {
                 try
                 {
-                    await OnceAsync(parse, Read(parse), cancellation).ConfigureAwait(false);
+                    var current = Read(parse);
+                    saved.Add(CodeFinder.ExpectedDataFiles(InputFiles.Pipeline(current.Pipeline).Modules.Values, current.Code));
+                    await OnceAsync(parse, current, cancellation).ConfigureAwait(false);
                 }
                 catch (Exception mistake) when (mistake is not OperationCanceledException)
                 {
