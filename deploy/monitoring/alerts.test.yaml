@@ -115,3 +115,36 @@ tests:
           - { labels: '{alertname="AnalyticsPartitionStopped"}', value: 1 }
           - { labels: '{alertname="AnalyticsPoolFull"}', value: 1 }
           - { labels: '{alertname="AnalyticsRecordsMissing"}', value: 1 }
+
+  - name: a forecast is worse than yesterday's values for a day
+    interval: 10m
+    input_series:
+      # This module is better on node b, but worse in the whole cluster.
+      - { series: 'data_analysis_forecast_values_total{job="analytics", instance="a", module="worse", yesterday="known"}', values: 0+24x170 }
+      - { series: 'data_analysis_forecast_absolute_error_total{job="analytics", instance="a", module="worse", yesterday="known"}', values: 0+50x170 }
+      - { series: 'data_analysis_forecast_yesterday_absolute_error_total{job="analytics", instance="a", module="worse"}', values: 0+20x170 }
+      - { series: 'data_analysis_forecast_values_total{job="analytics", instance="b", module="worse", yesterday="known"}', values: 0+24x170 }
+      - { series: 'data_analysis_forecast_absolute_error_total{job="analytics", instance="b", module="worse", yesterday="known"}', values: 0+10x170 }
+      - { series: 'data_analysis_forecast_yesterday_absolute_error_total{job="analytics", instance="b", module="worse"}', values: 0+20x170 }
+      # Periods without a baseline must not count against a module.
+      - { series: 'data_analysis_forecast_values_total{job="analytics", instance="a", module="better", yesterday="known"}', values: 0+24x170 }
+      - { series: 'data_analysis_forecast_absolute_error_total{job="analytics", instance="a", module="better", yesterday="known"}', values: 0+10x170 }
+      - { series: 'data_analysis_forecast_yesterday_absolute_error_total{job="analytics", instance="a", module="better"}', values: 0+20x170 }
+      - { series: 'data_analysis_forecast_absolute_error_total{job="analytics", instance="a", module="better", yesterday="missing"}', values: 0+90x170 }
+      - { series: 'data_analysis_forecast_values_total{job="analytics", instance="a", module="equal", yesterday="known"}', values: 0+24x170 }
+      - { series: 'data_analysis_forecast_absolute_error_total{job="analytics", instance="a", module="equal", yesterday="known"}', values: 0+20x170 }
+      - { series: 'data_analysis_forecast_yesterday_absolute_error_total{job="analytics", instance="a", module="equal"}', values: 0+20x170 }
+      - { series: 'data_analysis_forecast_values_total{job="analytics", instance="a", module="new", yesterday="known"}', values: _x100 0+24x70 }
+      - { series: 'data_analysis_forecast_absolute_error_total{job="analytics", instance="a", module="new", yesterday="known"}', values: _x100 0+50x70 }
+      - { series: 'data_analysis_forecast_yesterday_absolute_error_total{job="analytics", instance="a", module="new"}', values: _x100 0+20x70 }
+    alert_rule_test:
+      - alertname: AnalyticsForecastWorseThanYesterday
+        eval_time: 23h
+        exp_alerts: []
+      - alertname: AnalyticsForecastWorseThanYesterday
+        eval_time: 26h
+        exp_alerts:
+          - exp_labels: { job: analytics, module: worse, severity: ticket }
+            exp_annotations:
+              summary: "worse: the forecast error of the last day is 150% of the error of yesterday's values"
+              command: analytics modules list

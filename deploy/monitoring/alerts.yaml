@@ -74,6 +74,18 @@ groups:
           summary: "{{ $labels.instance }}: module calls wait {{ $value | humanizeDuration }} for a free slot in their pool"
           command: analytics modules list
 
+      # Both errors are summed over the same periods of the last day. The last line requires a whole day of scores.
+      - alert: AnalyticsForecastWorseThanYesterday
+        expr: >-
+          sum by (job, module) (increase(data_analysis_forecast_absolute_error_total{job="analytics", yesterday="known"}[1d]))
+          / sum by (job, module) (increase(data_analysis_forecast_yesterday_absolute_error_total{job="analytics"}[1d])) > 1.01
+          and on (job, module) last_over_time(data_analysis_forecast_values_total{job="analytics", yesterday="known"}[1d] offset 1d)
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.module }}: the forecast error of the last day is {{ $value | humanizePercentage }} of the error of yesterday's values"
+          command: analytics modules list
+
       - alert: AnalyticsCheckpointFails
         expr: sum by (job, instance) (rate(data_analysis_checkpoint_failures_total{job="analytics", outcome!="fenced"}[5m])) > 0
         for: 2m

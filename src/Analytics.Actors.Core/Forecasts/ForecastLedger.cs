@@ -17,9 +17,6 @@ internal sealed class ForecastLedger
     /// <summary>The approximate limit of the forecast values that wait in a ledger, and the limit of the actual values that wait for a result.</summary>
     public const int ValuesMax = 16_384;
 
-    // No sum of values within this bound can overflow.
-    private const double MagnitudeMax = 1e100;
-
     private readonly ForecastConfiguration forecast;
     private ForecastLedgerState state;
 
@@ -157,8 +154,6 @@ internal sealed class ForecastLedger
         return saved;
     }
 
-    private static double Bounded(double value) => Math.Clamp(value, -MagnitudeMax, MagnitudeMax);
-
     private ForecastScores ScoreFinalPeriods(PendingForecastState pending)
     {
         var (scores, position) = (default(ForecastScores), 0);
@@ -166,7 +161,7 @@ internal sealed class ForecastLedger
         {
             var (value, baseline) = PackedForecast.Read(pending.Values.Span, ref position);
             if (double.IsNaN(value) || FindActual(period) is not { } actual) continue;
-            scores += ForecastScores.Of(Bounded(value), Bounded(baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)]), Bounded(actual));
+            scores += ForecastScores.Of(value, baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)], actual);
         }
 
         if (position == 0) return scores;

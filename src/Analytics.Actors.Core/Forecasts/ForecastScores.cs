@@ -8,6 +8,9 @@ namespace Analytics.Actors.Core.Forecasts;
 /// <param name="Yesterday">The baseline's errors in the same periods as <paramref name="Compared"/>.</param>
 internal readonly record struct ForecastScores(ErrorSums All, ErrorSums Compared, ErrorSums Yesterday)
 {
+    /// <summary>The fraction by which the module's MAE is below the baseline's in the same periods. Null if the baseline has no error.</summary>
+    public double? Skill => Yesterday.AbsoluteError == 0 ? null : Math.Max(double.MinValue, 1 - Compared.AbsoluteError / Yesterday.AbsoluteError);
+
     /// <param name="baseline">NaN if the baseline has no value for the period.</param>
     public static ForecastScores Of(double forecast, double baseline, double actual)
     {

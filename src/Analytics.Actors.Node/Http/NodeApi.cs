@@ -49,7 +49,8 @@ internal static class NodeApi
             ClusterMerge.First(ClusterMerge.List(picture, "shard", "topic", "partition"), Limit(request)));
         cluster.Get($"{Root}/batches", request => ListAsync(node, request, WorkViews.Batches),
             (picture, request) => ClusterMerge.Batches(picture, Limit(request)));
-        cluster.Get($"{Root}/modules", async _ => WorkViews.Modules(node, await AskAsync(node, WorkViews.OpenBatches)),
+        cluster.Get($"{Root}/modules",
+            async _ => WorkViews.Modules(node, await AskAsync(node, WorkViews.OpenBatches), await AskAsync(node, WorkViews.Scores)),
             (picture, _) => ClusterMerge.Modules(picture));
         cluster.Get($"{Root}/counters", async _ => WorkViews.Counters(node, await AskAsync(node, core => core.AppliedByTopic())),
             (picture, _) => ClusterMerge.Counters(picture));

@@ -115,6 +115,8 @@ internal sealed class NodeMetrics : IDisposable
         pendingCalls = meter.CreateGauge<long>("data_analysis_owed_calls", null, "Number of pending module calls, running or queued.");
         pendingSeconds = meter.CreateGauge<double>("data_analysis_owed_seconds", null, "Age in seconds of the oldest pending module call.");
 
+        Forecasts = new ForecastMetrics(meter);
+
         checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
         checkpointBytes = Numbers("data_analysis_checkpoint_bytes", "Size of each checkpoint commit in bytes.", ByteBuckets);
         checkpointShards = Numbers("data_analysis_checkpoint_shards", "Number of shards in each checkpoint commit.", ShardBuckets);
@@ -136,6 +138,8 @@ internal sealed class NodeMetrics : IDisposable
 
     /// <summary>The text of /metrics.</summary>
     public PrometheusText Text { get; }
+
+    public ForecastMetrics Forecasts { get; }
 
     // What views show, since the start of the process; a reader may see them a moment apart. Each dictionary is a copy of its moment: who asks it for
     // many things takes it once.

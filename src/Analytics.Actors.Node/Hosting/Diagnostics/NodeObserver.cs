@@ -107,6 +107,9 @@ internal sealed class NodeObserver : IDisposable
                 case CallEnded ended:
                     OnCallEnded(ended, nowMs);
                     break;
+                case ForecastScored scored:
+                    Metrics.Forecasts.Add(scored.Module, scored.Scores);
+                    break;
                 case BatchOpened opened:
                     Metrics.BatchesOpened++;
                     logger.BatchOpened(opened.BatchId, opened.Module, opened.Expected);

@@ -1,6 +1,7 @@
 import { callTime, card, clock, count, get, h, link, moduleLink, number, plural, since, stationLink, steerButton, sum, table, took } from "./parts.js";
 import { sparkline } from "./chart.js";
 import { modulesTable } from "./overview.js";
+import { moduleScores } from "./scores.js";
 
 const OUTCOMES = { result: "Results", nothing: "No result", error: "Errors", timeout: "Timeouts" };
 
@@ -35,6 +36,7 @@ export async function module([name]) {
         failed.map(one => [stationLink(one.station), [since(one.time, now), "word"], count(one.attempt), h("pre", null, one.reason)]))),
       raised.length > 0 && card("Tracebacks", "most recent first", raised.map(line =>
         h("details", { "data-key": line.number, open: line === raised[0] }, h("summary", null, `${clock(line.time)} on ${line.node}`), h("pre", null, line.message.slice(said.length))))),
+      moduleScores(shown),
       card("Results", "the latest result per station", resultsTable(newest, now)),
       card("Slowest calls", "among the latest call of each station", table([["Station"], ["Duration", "n"], ["Completed"]], slowest.map(one => [stationLink(one.station), took(one), [since(one.time, now), "word"]]), "No recent calls.")),
       card("Details", null, h("dl", null, fact("Input topics", shown.topics.join(", ")), fact("Depends on", shown.depends_on.length > 0 && shown.depends_on.map(other => [moduleLink(other), " "])),

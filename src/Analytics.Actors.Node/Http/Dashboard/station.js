@@ -1,6 +1,7 @@
 import { card, count, get, h, link, moduleLink, moment, number, outcomeText, plural, since, span, steerButton, table, took, way } from "./parts.js";
 import { labelOr, timeChart } from "./chart.js";
 import { bandsOf, chartsOf, coursesOf, forecastOf, tariffOf, timeOf } from "./courses.js";
+import { stationScores } from "./scores.js";
 
 const path = id => `api/v1/station?id=${encodeURIComponent(id)}`;
 
@@ -30,6 +31,7 @@ export async function station([id]) {
       reasons(why),
       h("div", { class: "charts" }, charts),
       card("Results", "the latest outcome of each module", results(shown, outputs, now)),
+      stationScores(shown.modules),
       card("Module calls for the latest record", null, wave(shown)),
       plans.length > 0 && card("Forecasts and plans", null, h("div", { class: "charts" }, plans)),
       dead(letters),

@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
 
@@ -46,7 +48,11 @@ internal static class WorkViews
     public static Dictionary<string, int> OpenBatches(NodeCore core) =>
         core.Running.SelectMany(shard => shard.Batches.Batches.Keys).CountBy(key => key.Module).ToDictionary(StringComparer.Ordinal);
 
-    public static JsonArray Modules(IModuleAccess node, Dictionary<string, int> openBatches)
+    /// <summary>Returns the forecast scores of each shard, by module. Runs on the loop's thread.</summary>
+    public static ILookup<string, VersionScores> Scores(NodeCore core) =>
+        core.Running.SelectMany(shard => shard.Scores.Modules).ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal);
+
+    public static JsonArray Modules(IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores)
     {
         var counts = node.Observer.Metrics;
         var (ended, seconds, batches, uploads) = (counts.Calls, counts.CallSecondsByModule, counts.BatchesByModule, counts.UploadsByTopic);
@@ -91,6 +97,7 @@ internal static class WorkViews
                     ["reason"] = call.Text,
                 })]),
             };
+            if (module.Forecast is { } forecast) shown["scores"] = ScoreJson.Of(forecast.Of, VersionScores.Merge(scores[module.Name]));
             if (Problem(node, module) is { } problem) shown["problem"] = problem;
             return (JsonNode)shown;
         })]);

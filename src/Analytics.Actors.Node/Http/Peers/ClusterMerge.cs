@@ -53,6 +53,7 @@ internal static class ClusterMerge
     public static JsonArray Modules(ClusterResponses picture)
     {
         var modules = new OrderedDictionary<string, JsonObject>(StringComparer.Ordinal);
+        List<(string Module, JsonObject Json)> scores = [];
         foreach (var answer in picture.Received)
         {
             foreach (var line in Take(answer))
@@ -61,6 +62,8 @@ internal static class ClusterMerge
                 var name = line["module"]?.ToString() ?? "";
                 var problem = line["problem"]?.ToString();
                 line.Remove("problem");
+                if (line["scores"] is JsonObject scored) scores.Add((name, scored));
+                line.Remove("scores");
                 if (modules.TryGetValue(name, out var sum)) Add(sum, line);
                 else modules[name] = line;
                 var nodes = modules[name]["nodes"] as JsonArray;
@@ -72,6 +75,7 @@ internal static class ClusterMerge
             }
         }
 
+        foreach (var module in scores.GroupBy(one => one.Module, one => one.Json)) modules[module.Key]["scores"] = ScoreJson.Merge([.. module]);
         return new JsonArray([.. modules.Values]);
     }
 

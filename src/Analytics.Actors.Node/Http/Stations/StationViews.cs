@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
@@ -15,6 +16,7 @@ using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Node.Http.Stations;
 
@@ -63,6 +65,9 @@ internal sealed record CapturedStation(
 
     /// <summary>Returns the module's private state, or empty memory if it has none.</summary>
     public ReadOnlyMemory<byte> StateOf(string module) => States.FirstOrDefault(state => state.Name == module).Json;
+
+    /// <summary>The station's forecast scores, for each module that has a ledger.</summary>
+    public IReadOnlyList<(string Module, VersionScores? Totals)> Scores { get; init; } = [];
 
     /// <summary>One of which nobody here knows anything.</summary>
     public static CapturedStation Unknown(string id, ShardId shard, Epoch epoch) => new(id, shard, epoch, false, false, [], [], [], []);
@@ -147,6 +152,7 @@ internal static class StationViews
             IsDeviceOnly = station.IsDeviceOnly,
             DeviceEntries = DeviceViews.Capture(id, station.Windows.Values),
             Clock = station.Clock,
+            Scores = ScoresOf(station.Forecasts),
             States = [.. station.States?.All ?? []],
             Results = [.. station.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
         };
@@ -170,6 +176,7 @@ internal static class StationViews
         return surroundings with
         {
             IsPaused = isPaused,
+            Scores = ScoresOf(rows.Select(row => ForecastRows.Read(row, node.Pipeline)).OfType<StationForecast>()),
             States = [.. rows.Select(ModuleStateRows.Read).OfType<ModuleState>()],
             Windows = windows.ConvertAll(Capture),
             IsDeviceOnly = !isPaused && areOfDevice.Distinct().ToList() is [true],
@@ -203,6 +210,8 @@ internal static class StationViews
             TotalTopics = module.Topics.Count,
             AgeSeconds =
                 [.. held.Where(window => window.Fragment is not null).Select(window => KeyValuePair.Create(window.Topic, Age(window.NewestMs, now) ?? 0))],
+            FilledPeriods = [.. held.Where(window => window.Fragment?.FilledPeriods is not null)
+                .Select(window => KeyValuePair.Create(window.Topic, window.Fragment!.FilledPeriods!.Value))],
             Overwritten = ModuleInput.FindOverwritten(fragments),
         }) { State = station.StateOf(module.Name) };
     }
@@ -294,7 +303,7 @@ internal static class StationViews
         bool Has(string topic) => windows.TryGetValue(topic, out var window) && window is { HasInput: true, Failure: null };
         JsonArray Names(IEnumerable<string> topics) => new([.. topics.Select(topic => (JsonNode)topic)]);
         var available = module.Topics.Where(Has).ToList();
-        return new JsonObject
+        var shown = new JsonObject
         {
             ["module"] = module.Name,
             ["output"] = module.OutputTopic,
@@ -315,7 +324,13 @@ internal static class StationViews
                 };
             })]),
         };
+        if (module.Forecast is { } forecast)
+            shown["scores"] = ScoreJson.Of(forecast.Of, station.Scores.FirstOrDefault(scores => scores.Module == module.Name).Totals);
+        return shown;
     }
+
+    private static List<(string Module, VersionScores? Totals)> ScoresOf(IEnumerable<StationForecast> forecasts) =>
+        [.. forecasts.Select(forecast => (forecast.Module, forecast.Ledger.Totals))];
 
     /// <summary>The required topics without data; empty: the module can be called.</summary>
     public static List<string> Missing(ModuleConfiguration module, Predicate<string> has)

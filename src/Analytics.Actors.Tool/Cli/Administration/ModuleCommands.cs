@@ -43,6 +43,7 @@ internal sealed class ModuleCommands(CliContext desk)
 
             The version is the one that the code declares, or a hash of its file. All nodes should report the same version.
             The "mean" column is the mean duration of a call since the nodes started.
+            A second table compares each module that declares a "forecast" with the measured values and with "same time yesterday".
             """);
         return command;
     }
@@ -63,6 +64,7 @@ internal sealed class ModuleCommands(CliContext desk)
                 Text(module["calls_waiting"]),
                 Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(module["call_seconds"]) * 1000 / calls) : "-",
             ]));
+        if (LiveScores.Table(modules.AsArray()) is (var columns, [_, ..] rows)) table += $"\n\n{LiveScores.Title}\n{Render(columns, rows)}";
         return problems.Count == 0 ? table : $"{table}\n\n{string.Join('\n', problems.Select(problem => "- " + Visible(problem)))}";
     }
 

@@ -1,0 +1,38 @@
+// Shows the live scores of forecasts beside those of the baseline "same time yesterday".
+import { card, count, h, moduleLink, moment, number, table } from "./parts.js";
+
+const TITLE = "Forecast accuracy";
+const ERROR_COLUMNS = [["Values", "n"], ["MAE", "n"], ["WAPE", "n"], ["Bias", "n"]];
+const LEGEND = "Bias is forecast minus actual value. Skill is how much lower the MAE is than that of “same time yesterday” in the same periods.";
+const WAITING = "No forecast has been scored yet. Scoring begins when a station's window is full and the first forecast period has ended.";
+
+const percent = fraction => fraction == null ? "–" : `${number(fraction * 100)} %`;
+const errorCells = errors => [count(errors.count), number(errors.mae), percent(errors.wape), number(errors.bias)];
+const skillCell = skill => [percent(skill), skill < 0 ? "bad" : skill > 0 ? "good" : "dim"];
+const origin = scores => `${scores.version ? `version ${scores.version}, ` : ""}since ${moment(scores.since)}`;
+
+// The baseline may lack some periods. The module then gets a second row, for the periods that both have.
+function rows(label, scores) {
+  const isPartial = scores.yesterday.count < scores.count;
+  return [
+    [label, ...errorCells(scores), isPartial ? "" : skillCell(scores.skill)],
+    isPartial && scores.yesterday.count > 0 && [["… where yesterday is known", "dim"], ...errorCells(scores.beside_yesterday), skillCell(scores.skill)],
+    [["Same time yesterday", "dim"], ...errorCells(scores.yesterday), ""],
+  ].filter(Boolean);
+}
+
+function scoresCard(note, content) {
+  return card(TITLE, note, table([["Forecast"], ...ERROR_COLUMNS, ["Skill", "n"]], content, WAITING), content.length > 0 && h("p", { class: "quiet" }, LEGEND));
+}
+
+export function moduleScores({ module, scores }) {
+  if (!scores) return null;
+  return scores.count === 0 ? scoresCard(scores.of, []) : scoresCard(`${scores.of} of all stations, ${origin(scores)}`, rows(module, scores));
+}
+
+export function stationScores(modules) {
+  const declared = modules.filter(module => module.scores);
+  if (declared.length === 0) return null;
+  const label = ({ module, scores }) => h("span", null, moduleLink(module), " ", h("small", null, `${scores.of}, ${origin(scores)}`));
+  return scoresCard("at this station", declared.filter(module => module.scores.count > 0).flatMap(module => rows(label(module), module.scores)));
+}

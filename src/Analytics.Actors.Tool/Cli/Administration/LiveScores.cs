@@ -1,0 +1,25 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Tool.Cli.Evaluation;
+using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+
+namespace Analytics.Actors.Tool.Cli.Administration;
+
+/// <summary>Formats the live scores of forecasts for <c>modules list</c> and <c>station</c>.</summary>
+internal static class LiveScores
+{
+    public const string Title = "forecast scores of the current version";
+
+    /// <summary>Returns the columns and one row per module that declares a forecast.</summary>
+    public static (string[] Columns, List<IReadOnlyList<string>> Rows) Table(JsonArray modules) => (
+        ["module…", ">values", ">mae", ">wape", ">bias", ">yesterday mae", ">skill", "?since"],
+        [.. modules.Where(module => module!["scores"] is JsonObject).Select(module => Row(Text(module!["module"]), module["scores"]!))]);
+
+    private static string[] Row(string module, JsonNode scores) =>
+    [
+        module, Count(scores["count"]), EvaluationTables.Number(Value(scores["mae"])), EvaluationTables.Percent(Value(scores["wape"])),
+        EvaluationTables.Number(Value(scores["bias"])), EvaluationTables.Number(Value(scores["yesterday"]?["mae"])),
+        EvaluationTables.Percent(Value(scores["skill"])), scores["since"] is { } since ? Time(since) : "-",
+    ];
+
+    private static double? Value(JsonNode? number) => number is null ? null : Number(number);
+}
