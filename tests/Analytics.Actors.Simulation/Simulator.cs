@@ -12,6 +12,7 @@ internal sealed record SimulationResult(
     IReadOnlyList<string> History, long VirtualMs)
 {
     public bool UsesTelemetry { get; init; }
+    public bool UsesForecasts { get; init; }
 }
 
 /// <summary>Runs one seed: a phase with faults, then a healing phase in which the cluster must become idle with all invariants intact.</summary>
@@ -23,6 +24,7 @@ internal static class Simulator
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory = false)
     {
         if (bug.UsesTelemetry) return TelemetrySimulator.Run(seed, bug, nodes, keepsHistory);
+        if (bug.UsesForecasts) return ForecastSimulator.Run(seed, bug, nodes, keepsHistory);
         var world = new World(seed, keepsHistory);
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
@@ -80,7 +82,7 @@ internal static class Simulator
         }
 
         return new SimulationResult(seed, verdict, cluster.Checkers.Findings, world.TraceHash, cluster.Scenario, faults, cluster.Checkers, world.History,
-            world.NowMs - World.StartMs) { UsesTelemetry = cluster.Bug.UsesTelemetry };
+            world.NowMs - World.StartMs) { UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts };
     }
 
     internal static readonly Dictionary<string, int> PartitionCounts = new() { [Workload.FirstOutput] = 2, [Workload.SecondOutput] = 1,

@@ -46,6 +46,7 @@ internal sealed class SimulatedModules(Cluster cluster)
 
     /// <summary>What the module makes of this input, always.</summary>
     public static CallOutcome ResultOf(ModuleCall call) =>
+        call.Module.Forecast is not null ? new(CallOutcomeKind.Result, ForecastWorkload.ResultOf(call.Input), "") :
         new(CallOutcomeKind.Result, JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string> { [call.Module.Name + "_saw"] = InputText(call) }), "")
         {
             State = Workload.HasState(call.Module.Name) ? Workload.NextState(call.Input.State.Span, call.Input.TimeMs) : default,

@@ -74,5 +74,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The run uses the telemetry workload instead of the standard workload.</summary>
     public bool UsesTelemetry { get; init; }
 
+    /// <summary>The run uses the forecast workload instead of the standard workload.</summary>
+    public bool UsesForecasts { get; init; }
+
     public static PlantedBug None => new("none", "");
 }

@@ -66,7 +66,7 @@ internal static class EvaluationTables
     public static string Number(double? value) => value is not { } number ? "-"
         : number.ToString(Math.Abs(number) switch { 0 => "0.00", < 0.001 or >= 1e9 => "0.00e0", < 1 => "0.000", _ => "0.00" }, CultureInfo.InvariantCulture);
 
-    private static string Percent(double? value) =>
+    public static string Percent(double? value) =>
         value is not { } number ? "-" : Math.Abs(number) >= 1e4 ? Number(number) : number.ToString("0.0%", CultureInfo.InvariantCulture);
 
     private static string Unscored(IEnumerable<(string Code, string Text, long Count)> reasons) =>
