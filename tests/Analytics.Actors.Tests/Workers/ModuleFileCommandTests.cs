@@ -25,13 +25,13 @@ public sealed class ModuleFileCommandTests : IAsyncLifetime
     [Fact]
     public async Task Config_check_refuses_a_missing_file_and_a_file_that_load_rejects()
     {
-        var missing = await CommandRun.RunAsync("config", "check", PipelineFile);
+        var missing = await CommandRun.RunAsync("config", "check", "--pipeline", PipelineFile);
         missing.Code.ShouldBe(2);
         missing.Error.ShouldContain("modules.m.files: value \"model.txt\": \"model.txt\" was not found at");
         folder.Write("modules/model.txt", "corrupt");
-        (await CommandRun.RunAsync("config", "check", PipelineFile)).Error.ShouldContain("(m.py:4, in load)");
+        (await CommandRun.RunAsync("config", "check", "--pipeline", PipelineFile)).Error.ShouldContain("(m.py:4, in load)");
         folder.Write("modules/model.txt", "3");
-        (await CommandRun.RunAsync("config", "check", PipelineFile)).Code.ShouldBe(0);
+        (await CommandRun.RunAsync("config", "check", "--pipeline", PipelineFile)).Code.ShouldBe(0);
     }
 
     [Fact]
