@@ -41,10 +41,6 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>What such a module answers: nothing, since no result may be invented for it, and to try it again would not help.</summary>
     public static CallOutcome WithoutCode { get; } = new(CallOutcomeKind.Nothing, default, NoCode);
 
-    /// <summary>Converts a result or the absence of one back to what the module returned, with its state and version.</summary>
-    public ModuleResult ToResult() =>
-        (Kind == CallOutcomeKind.Nothing ? ModuleResult.NoResult(Reason) : ModuleResult.FromJson(Json)).WithState(State) with { Version = Version };
-
     /// <summary>What a module returned, or why that is no result.</summary>
     public static CallOutcome Of(ModuleResult result)
     {

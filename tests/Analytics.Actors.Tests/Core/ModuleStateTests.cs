@@ -148,11 +148,11 @@ public class ModuleStateTests
     [Fact]
     public void A_station_that_has_only_a_state_is_not_called_by_its_interval()
     {
-        var node = new CoreNode(OneModule(""" "trigger": { "interval": "1min" }, "onIncomplete": { "call": "1s" } """, Expiring)).Module("m", Count);
+        var node = new CoreNode(OneModule(""" "trigger": { "interval": "47s" }, "onIncomplete": { "call": "1s" } """, Expiring)).Module("m", Count);
         node.Produce(Meters, Values(1, "S1"));
         node.Advance(1_800_000);
         var calls = node.Calls.Count;
-        calls.ShouldBeInRange(9, 12);
+        calls.ShouldBeInRange(12, 15);
         node.Restart();
         node.Send(new StationCommandIssued(1, new ShardId(0), node.Shard.Epoch, "S1", StationCommand.Resume, "anna"));
         node.Advance(1_800_000);

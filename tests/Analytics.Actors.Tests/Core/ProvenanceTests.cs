@@ -1,8 +1,7 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Routing;
 using static Analytics.Actors.Tests.CoreRules.CoreNode;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
