@@ -6,7 +6,7 @@ using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Shards;
 
-/// <summary>Converts the private states of modules to and from store rows. Each station and module has its own row, which is written only on a change.</summary>
+/// <summary>Converts the private states of modules to and from store rows. Each station and module has its own row, written only on a change.</summary>
 /// <remarks>The rows have the kind and the key form of a window, with a name that no topic can have. Earlier releases treat such a row as the window
 /// of a removed topic: they do not read it, they move it when they reshard, and they delete it only when an operator forgets the station.</remarks>
 internal static class ModuleStateRows

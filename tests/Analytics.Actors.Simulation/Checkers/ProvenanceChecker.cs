@@ -23,11 +23,12 @@ internal sealed class ProvenanceChecker(Cluster cluster)
         foreach (var committed in cluster.Store.Timeline.OfType<Committed>())
         {
             if (!cluster.Checkers.Versions.TryGetValue((committed.Shard, committed.Epoch), out var version)) continue;
-            var forwarded = committed.Checkpoint.OutboxAdded.Where(entry => entry.Destination.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
+            var forwarded = committed.Checkpoint.OutboxAdded
+                .Where(entry => entry.Destination.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
                 .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Answers);
             foreach (var answer in committed.Events.OfType<LocalOutcomeReported>().Select(local => local.Answer).Concat(forwarded))
                 ranIn[(answer.Module, answer.BatchId, answer.Station)] = version;
-            foreach (var entry in committed.Checkpoint.OutboxAdded.Where(entry => entry.Destination.Topic.StartsWith("MODULE-OUTPUT-", StringComparison.Ordinal)))
+            foreach (var entry in committed.Checkpoint.OutboxAdded.Where(sent => sent.Destination.Topic.StartsWith("MODULE-OUTPUT-", StringComparison.Ordinal)))
             {
                 var upload = JsonElement.Parse(entry.Value);
                 var subject = (upload.TryGetProperty("batch_id", out var id) ? id : upload.GetProperty("station_id")).GetString()!;
@@ -64,16 +65,19 @@ internal sealed class ProvenanceChecker(Cluster cluster)
     private List<string> CheckBatch(JsonElement upload, string batchId)
     {
         var (module, recordMs) = (upload.GetProperty("module").GetString()!, RecordMs(upload));
-        var results = upload.GetProperty("stations").EnumerateArray().Select(result => (Station: result.GetProperty("station_id").GetString()!, result)).ToList();
+        var results = upload.GetProperty("stations").EnumerateArray()
+            .Select(result => (Station: result.GetProperty("station_id").GetString()!, result)).ToList();
         List<string> problems = [.. results.SelectMany(one => CheckVersion(upload, one.Station, one.result))];
         if (recordMs is not { } timeMs) return [.. problems, "no record time"];
         if (module == Workload.Span)
-            return EventWindow.BatchId(Workload.Meters, timeMs - (timeMs % SpanMs)) == batchId ? problems : [.. problems, $"record time {timeMs}, outside its window"];
+            return EventWindow.BatchId(Workload.Meters, timeMs - (timeMs % SpanMs)) == batchId
+                ? problems : [.. problems, $"record time {timeMs}, outside its window"];
 
         var reported = results.Select(one => one.Station).Concat(upload.GetProperty("failed").EnumerateArray().Select(station => station.GetString()!));
         problems.AddRange(CheckPipelineVersion(upload, reported.Max(station => ranIn.GetValueOrDefault((module, batchId, station), -1))));
         if (batchId.Split(':') is not [var topic and (Workload.Meters or Workload.Orders), var partition, var offset]) return problems;
-        var record = cluster.Log.AllRecords(new TopicPartition(topic, int.Parse(partition, CultureInfo.InvariantCulture)))[int.Parse(offset, CultureInfo.InvariantCulture)];
+        var log = cluster.Log.AllRecords(new TopicPartition(topic, int.Parse(partition, CultureInfo.InvariantCulture)));
+        var record = log[int.Parse(offset, CultureInfo.InvariantCulture)];
         return record.TimestampMs == timeMs ? problems : [.. problems, $"record time {timeMs}, and its record has {record.TimestampMs}"];
     }
 }

@@ -37,7 +37,7 @@ internal sealed class StateChecker(Cluster cluster)
                 return;
             }
 
-            foreach (var entry in committed.Checkpoint.OutboxAdded.Where(entry => entry.Value.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Workload.StateMark)) >= 0))
+            foreach (var entry in committed.Checkpoint.OutboxAdded.Where(sent => sent.Value.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Workload.StateMark)) >= 0))
                 Wrong($"shard {committed.Shard}", $"a record for {entry.Destination} contains a private state");
         }
     }
@@ -54,7 +54,8 @@ internal sealed class StateChecker(Cluster cluster)
 
         foreach (var happened in events)
         {
-            if (happened is CallEnded(_, var station, var module, CallOutcomeKind.Result or CallOutcomeKind.Nothing, _, _, var inputMs) && Workload.HasState(module))
+            if (happened is CallEnded(_, var station, var module, CallOutcomeKind.Result or CallOutcomeKind.Nothing, _, _, var inputMs)
+                && Workload.HasState(module))
             {
                 var next = Encoding.UTF8.GetString(Workload.NextState(Encoding.UTF8.GetBytes(expected.GetValueOrDefault((station, module), "")), inputMs));
                 Set((station, module), next == "{}" ? "" : next);

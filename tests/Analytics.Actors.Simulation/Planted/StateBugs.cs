@@ -97,6 +97,7 @@ internal static class StateBugs
     private static BeginCall WithState(BeginCall begin, ReadOnlyMemory<byte> state)
     {
         var input = begin.Call.Input;
-        return begin with { Call = begin.Call with { Input = new(input.Station, input.TimeMs, input.Fragments, input.Quality) { Span = input.Span, State = state } } };
+        input = new ModuleInput(input.Station, input.TimeMs, input.Fragments, input.Quality) { Span = input.Span, State = state };
+        return begin with { Call = begin.Call with { Input = input } };
     }
 }

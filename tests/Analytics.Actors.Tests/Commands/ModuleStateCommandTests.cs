@@ -53,7 +53,8 @@ public sealed class ModuleStateCommandTests : IDisposable
         Directory.CreateDirectory(Path.Combine(folder, "modules"));
         await File.WriteAllTextAsync(Path.Combine(folder, "modules", "count.py"),
             "def count(station_id, module_input, state):\n    state['Calls'] += 10\n    return {'call': state['Calls']}\n");
-        await File.WriteAllTextAsync(PipelineFile, PipelineText.Replace("\"count\": {", "\"count\": { \"code\": \"python:count:count\",", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(PipelineFile,
+            PipelineText.Replace("\"count\": {", "\"count\": { \"code\": \"python:count:count\",", StringComparison.Ordinal));
         var tried = await CommandRun.AtAsync(node, "modules", "try", "count", "--station", "S1", "--pipeline", PipelineFile, "--json");
         tried.Code.ShouldBe(0, tried.Output + tried.Error);
         JsonNode.Parse(tried.Output)!["state"]!.ToJsonString().ShouldBe("""{"Calls":12}""");

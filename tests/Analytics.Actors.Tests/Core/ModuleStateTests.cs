@@ -25,7 +25,8 @@ public class ModuleStateTests
     private static CallOutcome? Count(SeenCall call) => CallOutcome.Of(ModuleResult.FromJson("""{"ok":true}"""u8.ToArray())
         .WithSerializedState(new Counter((call.Call.Input.DeserializeState<Counter>()?.Calls ?? 0) + 1)));
 
-    private static IEnumerable<EntityState> StateRows(IEnumerable<EntityState> rows) => rows.Where(row => row.Key.Contains("#state:", StringComparison.Ordinal));
+    private static IEnumerable<EntityState> StateRows(IEnumerable<EntityState> rows) =>
+        rows.Where(row => row.Key.Contains("#state:", StringComparison.Ordinal));
 
     private static string NextState(CoreNode node, string station = "S1")
     {
@@ -108,7 +109,8 @@ public class ModuleStateTests
     [Fact]
     public void The_state_is_in_no_upload_dead_letter_or_input()
     {
-        var node = new CoreNode(SmallPipelines.With(""" "m": { "topics": ["METERS"] }, "d": { "topics": [], "dependsOn": ["m"], "batch": "none", "retries": 0 } """))
+        var node = new CoreNode(
+                SmallPipelines.With(""" "m": { "topics": ["METERS"] }, "d": { "topics": [], "dependsOn": ["m"], "batch": "none", "retries": 0 } """))
             .Module("m", _ => With(Result("""{"a":1}"""), """{"secret":1}""")).Module("d", _ => With(Error("failed"), """{"secret":2}"""));
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Meters, Values(2, "S1"));
@@ -192,9 +194,11 @@ public class ModuleStateTests
     [Fact]
     public void A_state_above_the_limit_fails_the_attempt()
     {
-        static CallOutcome OfSize(int bytes) => CallOutcome.Of(ModuleResult.Nothing.WithState(Encoding.UTF8.GetBytes($$"""{"a":"{{new string('x', bytes - 8)}}"}""")));
+        static CallOutcome OfSize(int bytes) =>
+            CallOutcome.Of(ModuleResult.Nothing.WithState(Encoding.UTF8.GetBytes($$"""{"a":"{{new string('x', bytes - 8)}}"}""")));
         OfSize(ModuleResult.StateBytesMax).Kind.ShouldBe(CallOutcomeKind.Nothing);
-        OfSize(ModuleResult.StateBytesMax + 1).Reason.ShouldBe("the module state is 262145 bytes, which exceeds the limit of 262144 bytes. Keep less data in it.");
+        OfSize(ModuleResult.StateBytesMax + 1).Reason
+            .ShouldBe("the module state is 262145 bytes, which exceeds the limit of 262144 bytes. Keep less data in it.");
     }
 
     private sealed record Counter(int Calls);

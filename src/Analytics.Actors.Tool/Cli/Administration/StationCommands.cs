@@ -220,7 +220,8 @@ internal sealed class StationCommands(CliContext desk)
                 Dependencies(module["depends_on"] as JsonArray ?? []),
             ]), TableWidth))]);
         var stateful = modules.Where(module => Number(module!["state_bytes"]) > 0).ToList();
-        if (stateful.Count > 0) text.AddRange(["", "private state", .. stateful.Select(module => $"  {Text(module!["module"])}  {Bytes(module["state_bytes"])}")]);
+        if (stateful.Count > 0)
+            text.AddRange(["", "private state", .. stateful.Select(module => $"  {Text(module!["module"])}  {Bytes(module["state_bytes"])}")]);
         if (LiveScores.Table(modules) is (var columns, [_, ..] rows)) text.AddRange(["", LiveScores.Title, Indented(Render(columns, rows, TableWidth))]);
         var calls = station["calls"] as JsonArray ?? [];
         if (calls.Count > 0) text.AddRange(["", "pending calls", Indented(Render(
