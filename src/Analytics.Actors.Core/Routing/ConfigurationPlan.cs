@@ -174,7 +174,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     {
         var unwrap = topic.Unwrap.Count == 0 ? "" : $", unwrap {string.Join(", ", topic.Unwrap.Select(Wrappings.NameOf))}";
         var forms = topic.Envelope.Select(form => form.Member ?? form.Kind.ToString().ToLowerInvariant());
-        return $"envelope {string.Join(" or ", forms)}, station {string.Join(" or ", topic.StationPaths)}{unwrap}{(topic.AllowsZeroId ? ", id 0 allowed" : "")}";
+        var zeroId = topic.AllowsZeroId ? ", id 0 allowed" : "";
+        return $"envelope {string.Join(" or ", forms)}, station {string.Join(" or ", topic.StationPaths)}{unwrap}{zeroId}";
     }
 
     private static string ShapeText(TopicConfiguration topic) => string.Join("|",

@@ -39,7 +39,7 @@ internal sealed class NumberColumn
 
     /// <summary>Returns true for digits that a number would not preserve: leading zeros, a plus sign, or more than a double holds.</summary>
     public static bool IsCode(string cell) =>
-        cell is ['0' or '+', >= '0' and <= '9', ..] or [_, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, ..] && !cell.AsSpan(1).ContainsAnyExceptInRange('0', '9');
+        (cell is ['0' or '+', _, ..] || cell.Length > 15) && AreDigits(cell.AsSpan(1));
 
     private static bool IsAmbiguous(string cell)
     {

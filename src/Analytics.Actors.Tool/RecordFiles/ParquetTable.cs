@@ -15,7 +15,7 @@ internal sealed class ParquetTable : ITable
     public ParquetTable(InputFile file, TextWriter error)
     {
         Name = file.Name;
-        reader = Guarded(() => ParquetReader.CreateAsync(file.Content, new ParquetOptions { UseBigDecimal = false }).GetAwaiter().GetResult());
+        reader = Guarded(() => ParquetReader.CreateAsync(file.Content, new ParquetOptions()).GetAwaiter().GetResult());
         pandasLocalTimes = Guarded(PandasLocalTimes);
         foreach (var field in Guarded(() => reader.Schema.Fields)) Add(field, field.Name, null, error);
         Columns = [.. columns.Select(column => (column.Name, column.Type))];
@@ -66,6 +66,11 @@ internal sealed class ParquetTable : ITable
         try
         {
             return read();
+        }
+        catch (Exception cause) when (cause is NotImplementedException or NotSupportedException)
+        {
+            throw new BadArgumentsException($"{Name}: the Parquet file uses an unsupported feature, such as lists in version 2 data pages, LZO compression "
+                + $"or 16-bit floats ({cause.Message.TrimEnd('.')}). Write the file with the default settings of pyarrow, or save it as CSV.");
         }
         catch (Exception cause) when (cause is not OperationCanceledException)
         {

@@ -91,7 +91,7 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
 
     public BadArgumentsException Error(long line, string text) => new($"{table.Name}:{line}: column {Name}: {text}");
 
-    public static bool IsPlaceholder(string cell) => cell is "NaT" or "\\N" || LenientText.IsPlaceholder(Encoding.UTF8.GetBytes(cell));
+    private static bool IsPlaceholder(string cell) => cell is "NaT" or "\\N" || LenientText.IsPlaceholder(Encoding.UTF8.GetBytes(cell));
 
     private static string Shorten(string cell) => (cell.Length <= 60 ? cell : $"{cell[..60]}...").ReplaceLineEndings(" ");
 

@@ -31,7 +31,7 @@ internal sealed class TableLayout
             throw Missing($"station id. Name that column {declared.StationPaths[0]}.{WideAdvice}");
         if (declared?.TimeField is { } missing && Time is null) throw Missing($"event time. Name that column {missing}.");
         if (declared is { Grid: { } grid } && !topic.IsSource && grid.KeyedSeries.Concat(grid.RowSeries).Select(series => series.Source).ToList() is var series
-            && !Columns.Any(column => series.Exists(source => source == column.Field.Path || source.StartsWith($"{column.Field.Path}.", StringComparison.Ordinal))))
+            && !Columns.Any(column => series.Exists(source => $"{source}.".StartsWith($"{column.Field.Path}.", StringComparison.Ordinal))))
             throw Missing($"values. Name that column as one of the topic's series: {string.Join(", ", series)}.");
 
         BadArgumentsException Missing(string what) => new($"{table.Name}: {Describe(table)} Topic {topic.Name} needs a column for the {what}");

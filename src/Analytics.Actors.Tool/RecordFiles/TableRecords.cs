@@ -85,12 +85,15 @@ internal sealed class TableRecords : IDisposable
         long? timeMs = null;
         foreach (var (line, cells) in Rows("sorted"))
         {
-            var station = layout.Station is { } column && cells[column.Index] is { Length: > 0 } id ? Encoding.UTF8.GetBytes(CsvText.WithoutFormula(id)) : null;
+            var station = layout.Station is { } column && cells[column.Index] is { Length: > 0 } id
+                ? Encoding.UTF8.GetBytes(CsvText.WithoutFormula(id))
+                : null;
             var record = new RecordedLine(line, Topic, gunColumns.Length == 0 ? writer.Item([cells]) : JsonSerializer.SerializeToUtf8Bytes(cells));
             // A row with an invalid time stays next to the row before it, and becomes a dead letter.
-            if (isTimedByRecord && RecordDefaults.OwnTime(pipeline, Topic, record with { Value = writer.Item([cells]) }, split, items) is { } ownMs) timeMs = ownMs;
+            if (isTimedByRecord && RecordDefaults.OwnTime(pipeline, Topic, record with { Value = writer.Item([cells]) }, split, items) is { } ownMs)
+                timeMs = ownMs;
             else if (layout.Time is { } time && time.Times.TryRead(cells[time.Index], out var parsed)) timeMs = parsed.ToUtcMs(zone);
-            else if (layout.Time is { } other && (declared?.TimeField is null || TableColumn.IsPlaceholder(cells[other.Index])))
+            else if (layout.Time is { } other && declared?.TimeField is null)
                 throw other.Error(line, "the row has no valid time. Enter the time, or remove the row.");
             sorter.Add(record with { Key = station, TimestampMs = timeMs }, timeMs ?? long.MinValue);
         }

@@ -55,10 +55,13 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
 
     /// <summary>Returns the cell in a notation that nodes read without knowing the column. A cell that is not a time stays unchanged.</summary>
     public string Normalize(string cell) =>
-        !TryRead(cell, IsDayFirst ?? true, out var time, out var isLocalNotation) || !isLocalNotation ? cell : Format(DateTime.UnixEpoch.AddMilliseconds(time.Ms), time.IsUtc);
+        !TryRead(cell, IsDayFirst ?? true, out var time, out var isLocalNotation) || !isLocalNotation
+            ? cell
+            : Format(DateTime.UnixEpoch.AddMilliseconds(time.Ms), time.IsUtc);
 
+    /// <summary>Formats a time without the letter T, because a grid would repeat that notation in the module input.</summary>
     public static string Format(DateTime time, bool isUtc) =>
-        time.ToString(isUtc ? "yyyy-MM-dd'T'HH:mm:ss.FFF'Z'" : "yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture);
+        time.ToString(isUtc ? "yyyy-MM-dd HH:mm:ss.FFF'Z'" : "yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture);
 
     private bool TryRead(string cell, bool? isDayFirst, out ParsedTime time, out bool isLocalNotation)
     {
