@@ -70,7 +70,7 @@ public sealed class StreamingTests
         var lines = Text.Split('\n').Select(line => $"{line}\n").ToList();
         for (var size = 1; size < lines.Count; size++)
         {
-            string.Concat(JsonNormalizer.NormalizeSequence(lines.Chunk(size).Select(string.Concat)))
+            string.Concat(JsonNormalizer.NormalizeSequence(lines.Chunk(size).Select(chunk => string.Concat(chunk))))
                 .ShouldBe(JsonNormalizer.Normalize($"{Text}\n", isSequence: true));
         }
     }
