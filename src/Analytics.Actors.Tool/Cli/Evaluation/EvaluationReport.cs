@@ -93,8 +93,9 @@ internal static class EvaluationReport
 
     private static IEnumerable<string> Samples(ModuleEvaluation module, string style)
     {
+        // The station with the lowest error is usually idle, so its chart would show nothing.
         var ranked = module.Scores.WorstStations.Select(station => station.Key).ToList();
-        (string Station, string Rank)[] chosen = [(ranked[0], "highest"), (ranked[^1], "lowest"), (ranked[ranked.Count / 2], "median")];
+        (string Station, string Rank)[] chosen = [(ranked[0], "highest"), (ranked[ranked.Count / 2], "median"), (ranked[ranked.Count * 3 / 4], "low")];
         foreach (var (station, rank) in chosen.DistinctBy(one => one.Station))
         {
             if (module.Samples?.Of(station) is not { Count: > 0 } points) continue;
