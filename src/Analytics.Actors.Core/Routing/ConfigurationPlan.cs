@@ -163,6 +163,7 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             Topics = after.Topics, Batch = after.Batch, OutputTopic = after.OutputTopic, Code = after.Code, Python = after.Python, Settings = after.Settings,
             DependsOn = Known(before.DependsOn, after.DependsOn)!, NotAwaited = Known(before.NotAwaited, after.NotAwaited)!,
             RequiredTopics = Known(before.RequiredTopics, after.RequiredTopics)!, TriggerTopics = Known(before.TriggerTopics, after.TriggerTopics),
+            Files = Known(before.Files, after.Files)!,
         };
 
         // Records compare lists as objects.
