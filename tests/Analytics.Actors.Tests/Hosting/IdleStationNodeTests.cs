@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tests.Pipeline;
@@ -31,7 +32,8 @@ public sealed class IdleStationNodeTests : IDisposable
             $$""" "METER": { {{(source == "METER" ? "" : $"\"source\": \"{source}\",")}} "start": "earliest", {{topic}} } """,
             $$""" "summary": { "topics": ["METER"]{{trigger}} } """));
         using var broker = LiveNode.StartBroker(pipeline);
-        await using var node = new LiveNode(broker, folder.FullName, pipeline, TestModule.Summary("summary"));
+        var module = new TestModule("summary", (_, _) => ModuleResult.FromJson("{}"u8.ToArray()));
+        await using var node = new LiveNode(broker, folder.FullName, pipeline, module);
         await node.StartAsync();
         await using var platform = new Platform(broker, pipeline);
 
