@@ -31,7 +31,7 @@ public class BatchTests
         upload["failed"]!.AsArray().ShouldBeEmpty();
         upload["missing"]!.AsArray().ShouldBeEmpty();
         ((int)upload["revision"]!).ShouldBe(1);
-        upload.Count.ShouldBe(9);
+        upload.Count.ShouldBe(12);
         var entry = node.Logs("MODULE-OUTPUT-M").ShouldHaveSingleItem();
         entry.Key.ShouldBe("METERS:2:0"u8.ToArray());
         entry.Headers.ShouldContain(KeyValuePair.Create(Header.Batch, "METERS:2:0"));
