@@ -17,6 +17,7 @@ internal sealed class InputFile : IDisposable
 
     private readonly string path;
     private readonly string? encoding;
+    private bool isValidated;
 
     private InputFile(string path, FileStream content, string? encoding) => (this.path, Content, this.encoding) = (path, content, encoding);
 
@@ -79,7 +80,7 @@ internal sealed class InputFile : IDisposable
     /// <summary>Returns the decoded text from the beginning, in chunks of whole lines. Only one enumeration can be in progress.</summary>
     public IEnumerable<string> Text()
     {
-        using var chunks = TextChunks.Read(Bytes(), encoding).GetEnumerator();
+        using var chunks = TextChunks.Read(Guarded(Bytes), encoding).GetEnumerator();
         while (Guarded(chunks.MoveNext)) yield return chunks.Current;
     }
 
@@ -90,7 +91,10 @@ internal sealed class InputFile : IDisposable
         Content.Position = 0;
         var isGzip = IsGzip([(byte)Content.ReadByte(), (byte)Content.ReadByte()]);
         Content.Position = 0;
-        return isGzip ? new GZipStream(Content, CompressionMode.Decompress, leaveOpen: true) : Content;
+        if (!isGzip) return Content;
+        if (!isValidated) GzipCheck.Validate(Content);
+        (isValidated, Content.Position) = (true, 0);
+        return new GZipStream(Content, CompressionMode.Decompress, leaveOpen: true);
     }
 
     private T Guarded<T>(Func<T> read)

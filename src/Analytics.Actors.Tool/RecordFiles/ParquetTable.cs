@@ -5,7 +5,7 @@ using Parquet.Schema;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
-/// <summary>Reads a Parquet file, one row group at a time. The fields of structs become dotted columns, and a list of structs becomes a list per field.</summary>
+/// <summary>Reads a Parquet file, one row group at a time. Struct fields become dotted columns, and a list of structs becomes a list per field.</summary>
 internal sealed class ParquetTable : ITable
 {
     private readonly ParquetReader reader;
@@ -75,7 +75,7 @@ internal sealed class ParquetTable : ITable
         catch (Exception cause) when (cause is not OperationCanceledException)
         {
             throw new BadArgumentsException(
-                $"{Name}: cannot read the Parquet file: {cause.Message.TrimEnd('.')}. The file may be truncated or damaged. Write it again, or save it as CSV.");
+                $"{Name}: cannot read the Parquet file: {cause.Message.TrimEnd('.')}. It may be truncated or damaged. Write it again, or save it as CSV.");
         }
     }
 }

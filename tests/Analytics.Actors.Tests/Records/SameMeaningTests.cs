@@ -46,7 +46,8 @@ public class SameMeaningTests
     [InlineData("1.734e18", "stationId: 1.734e18 is not a valid id: a number with an exponent may have lost digits. Send the id as a string.")]
     [InlineData("1734000000000000001.0",
         "stationId: 1734000000000000001.0 is not a valid id: a floating-point number of this length has lost digits. Send the id as a string.")]
-    [InlineData("0.0", "stationId: 0.0 is not a valid id: 0 represents a missing id. If 0 is a real station, set \"allowZeroId\": true in the topic's declaration.")]
+    [InlineData("0.0",
+        "stationId: 0.0 is not a valid id: 0 represents a missing id. If 0 is a real station, set \"allowZeroId\": true in the topic's declaration.")]
     [InlineData("\"CP\\u00011\"", "stationId: \"CP\\u00011\" is not a valid id: it contains control characters.")]
     [InlineData("\"CP\\ud83d\"", "stationId: \"CP\uFFFD\" is not a valid id: it contains a corrupted character.")]
     [InlineData("\"  \"", "stationId: \"  \" is not a valid id: it is empty.")]

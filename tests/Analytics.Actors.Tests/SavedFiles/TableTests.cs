@@ -60,6 +60,8 @@ public sealed class TableTests : IDisposable
         using var packed = new MemoryStream();
         using (var gzip = new GZipStream(packed, CompressionLevel.Fastest)) gzip.Write(Encoding.UTF8.GetBytes(text));
         Read(Write("table.csv.gz", packed.ToArray())).Select(Value).ShouldBe(Expected);
+        foreach (var lost in (int[])[1, 8, 12, 30])
+            Should.Throw<BadArgumentsException>(() => Read(Write("cut.csv.gz", packed.ToArray()[..^lost]))).Message.ShouldContain("damaged or truncated");
     }
 
     [Theory]

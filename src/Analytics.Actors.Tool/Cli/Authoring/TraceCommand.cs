@@ -23,7 +23,8 @@ internal static class TraceCommand
         await using var modules = LocalModules.Load(pipeline, NodeConfiguration.CodeFor(pipelineFile), error);
         foreach (var module in ModuleCatalog.WithoutCode(pipeline))
             await error.WriteLineAsync(
-                $"Module {module} has no code. It returns no results ({CallOutcome.NoCode}) unless the input has \"answer\" lines for it.").ConfigureAwait(false);
+                $"Module {module} has no code. It returns no results ({CallOutcome.NoCode}) unless the input has \"answer\" lines for it.")
+                .ConfigureAwait(false);
         var summary = new OfflineSummary(pipeline, input.Name);
         // On a terminal, the effects themselves show the progress.
         var progress = ProgressLine.ForStderr(Console.IsOutputRedirected ? error : TextWriter.Null);
