@@ -46,7 +46,8 @@ internal sealed class OfflineRunner
     {
         this.skipsIdleWork = skipsIdleWork;
         // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
-        loopedTopics = pipeline.SourceTopics.Select(topic => topic.Name).Where(topic => !pipeline.IsLocalOutput(topic)).ToHashSet(StringComparer.Ordinal);
+        loopedTopics = pipeline.SourceTopics.Where(topic => topic.OutputOf is null || !pipeline.IsLocalOutput(topic.Name)).Select(topic => topic.Name)
+            .ToHashSet(StringComparer.Ordinal);
         this.pipeline = pipeline;
         this.observer = observer;
         NowMs = startMs;
