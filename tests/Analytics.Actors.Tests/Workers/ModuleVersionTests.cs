@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
@@ -111,6 +112,14 @@ public sealed class ModuleVersionTests
     {
         await using var folder = Sample();
         (await folder.CheckAsync($"\"files\": [\"{name}\"]")).ShouldNotBeNull().ShouldContain(message);
+    }
+
+    [Fact]
+    public void A_plan_reports_files_only_if_the_list_has_changed()
+    {
+        var before = ModuleFolder.Pipeline("\"files\": [\"a.txt\"]");
+        ConfigurationPlan.Of(before, ModuleFolder.Pipeline("\"files\": [\"a.txt\"]")).Changes.ShouldBeEmpty();
+        ConfigurationPlan.Of(before, ModuleFolder.Pipeline("\"files\": [\"b.txt\"]")).Changes.ShouldHaveSingleItem().Change.ShouldContain("b.txt");
     }
 
     [Fact]
