@@ -24,6 +24,10 @@ public class ManualCommandTests
         await machine.FollowAsync(steps);
     }
 
+    /// <summary>Needs the Debian package python3-sklearn, which <c>test.sh --full</c> installs.</summary>
+    [Fact, Trait("Tier", "Full")]
+    public Task The_model_tutorial_runs_as_printed() => The_commands_of_a_page_run_as_printed("docs/model-tutorial.md");
+
     [Theory]
     [InlineData("```sh\necho 1\n```\n```text\n2\n```")]
     [InlineData("```sh\nfalse\ntrue\n```")]
