@@ -20,9 +20,12 @@ internal sealed class ShardScores(PipelineConfiguration pipeline)
     }
 
     /// <summary>Adds scores, unless they belong to a version that has been replaced.</summary>
-    public void Add(string module, string version, in ForecastScores scores)
+    /// <param name="station">The station's totals, which name the version. After resharding, this shard may not know the version yet.</param>
+    public void Add(string module, VersionScores station, in ForecastScores scores)
     {
-        if (modules.TryGetValue(module, out var totals) && totals.Version == version) modules[module] = totals with { Scores = totals.Scores + scores };
+        var totals = modules.GetValueOrDefault(module);
+        if (totals?.Version == station.Version) modules[module] = totals with { Scores = totals.Scores + scores };
+        else if (totals is null || totals.SinceMs < station.SinceMs) modules[module] = station with { Scores = scores };
     }
 
     /// <summary>Adds the stored scores of a shard. Scores of a declaration that has been changed or removed are dropped.</summary>

@@ -86,7 +86,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
         var (current, earlier) = Ledger.Score(pendingOrigin);
         if (current.All.Count + earlier.All.Count == 0) return;
         var context = station.Context;
-        context.Scores.Add(Module, Ledger.Totals!.Version, current);
+        context.Scores.Add(Module, Ledger.Totals!, current);
         context.Outputs.Raise(new ForecastScored(context.Outputs.Shard, station.Id, Module, current + earlier));
     }
 
