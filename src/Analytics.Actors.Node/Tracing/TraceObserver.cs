@@ -12,7 +12,7 @@ namespace Analytics.Actors.Node.Tracing;
 /// <param name="write">Receives one effect as the fields of its JSON object: strings, numbers, and JSON as bytes.</param>
 internal sealed class TraceObserver(
     PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, IReadOnlySet<string> answeredByHand,
-    Action<IReadOnlyList<(string Name, object Value)>> write) : IOfflineObserver
+    Action<IReadOnlyList<(string Name, object Value)>> write, CancellationToken cancellation = default) : IOfflineObserver
 {
     private readonly Dictionary<(string Module, string Station), Queue<ModuleCall>> waiting = [];
     private readonly Dictionary<string, string> firstSpellings = new(StringComparer.OrdinalIgnoreCase);
@@ -43,7 +43,7 @@ internal sealed class TraceObserver(
             return null;
         }
 
-        var outcome = OfflineModules.Run(modules, call);
+        var outcome = OfflineModules.Run(modules, call, cancellation);
         // The reason explains why no upload follows.
         if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
             Print("nothing", ("module", call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));

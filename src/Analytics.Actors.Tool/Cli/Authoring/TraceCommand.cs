@@ -36,7 +36,7 @@ internal static class TraceCommand
             {
                 settings.Cancellation.ThrowIfCancellationRequested();
                 progress.Report(describe);
-            });
+            }, cancellation: settings.Cancellation);
         }
         finally
         {
