@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Forecasts;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Hosting;
