@@ -32,16 +32,18 @@ internal static class TraceFile
 
     /// <summary>Runs lines that have their metadata and their virtual time. The lines are enumerated more than once.</summary>
     /// <param name="before">Called before each line is applied.</param>
+    /// <param name="decorate">Returns an observer that replaces the summary's, and may pass calls on to the observer of the trace.</param>
     public static void RunTimed(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IEnumerable<RecordedLine> lines, TextWriter output,
-        int shards = 1, long settleMs = 0, OfflineSummary? summary = null, Action? before = null, CancellationToken cancellation = default)
+        int shards = 1, long settleMs = 0, OfflineSummary? summary = null, Action? before = null, Func<IOfflineObserver, IOfflineObserver>? decorate = null,
+        CancellationToken cancellation = default)
     {
         var byHand = lines.Where(line => line.Answer is not null).Select(line => Text(line.Answer!.Value, "module", Where(line)))
             .ToHashSet(StringComparer.Ordinal);
         var startMs = lines.Select(line => line.VirtualTimeMs).FirstOrDefault(time => time != RecordTimestamp.None);
         var buffer = new ArrayBufferWriter<byte>(4096);
         var observer = new TraceObserver(pipeline, modules, byHand, members => Write(buffer, output, members), cancellation);
-        var runner = new OfflineRunner(pipeline, summary?.Watch(observer) ?? observer, startMs, shards);
+        var runner = new OfflineRunner(pipeline, decorate?.Invoke(observer) ?? summary?.Watch(observer) ?? observer, startMs, shards);
         foreach (var line in lines)
         {
             before?.Invoke();

@@ -105,7 +105,7 @@ internal static class CommandRoot
             ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",
             ([new ModuleCommands(desk).Command()], "Create, try, list and reload modules."),
-            ([new ExportCommand().Command()], "Write module inputs as training examples."),
+            ([new ExportCommand().Command(), new RecomputeCommand(desk).Command()], "Write training examples; recompute past results."),
             ([FromWorkshop("evaluate")], "Backtest forecast modules on past records."));
         root.AddSection("inspect",
             ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),

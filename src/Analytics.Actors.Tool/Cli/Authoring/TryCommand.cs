@@ -4,13 +4,15 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Cli.Administration;
+using Analytics.Actors.Tool.Cli.Models;
 using Analytics.Actors.Tool.Cli.Rendering;
+using Analytics.Actors.Tool.Cli.Topics;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -31,8 +33,12 @@ internal sealed class TryCommand
     private readonly Option<string?> topic = CommandRoot.TopicOption();
     private readonly Option<string?> station = new("--station")
     {
-        Description = "Use this station's current data from a running cluster. With --records, select this station from the records.",
+        Description = "Use this station's current data from a running cluster. With --records or --at, select this station's call.",
         HelpName = "ID",
+    };
+    private readonly Option<string?> at = new("--at")
+    {
+        Description = "Rebuild the input of the station's past call in this batch, from Kafka or from --records.", HelpName = "BATCH_ID",
     };
     private readonly Option<string?> pipeline = new("--pipeline")
     {
@@ -48,18 +54,20 @@ internal sealed class TryCommand
     private readonly CliContext desk;
     private readonly ApiView look;
     private readonly Command command;
+    private readonly KafkaTarget.Options kafka;
 
     // Standard input can be read once.
-    private string? input;
+    private RecordHistory? piped;
 
     public TryCommand(CliContext desk)
     {
         this.desk = desk;
         command = new Command("try", "Call a module once locally and print its input and its result or traceback. Nothing is uploaded.")
         {
-            name, records, encoding, topic, station, watch, pipeline, config, set,
+            name, records, encoding, topic, station, at, watch, pipeline, config, set,
         };
         look = new ApiView(desk, command, isWatched: false);
+        kafka = new KafkaTarget.Options(command);
     }
 
     public Command Command()
@@ -68,12 +76,15 @@ internal sealed class TryCommand
         {
             if (parse.GetValue(records) is null && parse.GetValue(station) is null)
                 throw new BadArgumentsException("\"modules try\" requires --records FILE or --station ID.");
+            if (parse.GetValue(at) is not null && parse.GetValue(station) is null)
+                throw new BadArgumentsException("--at requires --station ID, because a batch has one call per station.");
             return parse.GetValue(watch) ? WatchAsync(parse, cancellation) : OnceAsync(parse, Read(parse), cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules try peak_power --station 4403001
               analytics modules try peak_power --records sample.jsonl --watch
+              analytics modules try peak_power --station 4403001 --at METERS:2:1207
 
             The module runs with the same interpreter, directories, worker pool and timeout as a node started here with the same --config and --set.
             Anything that the module prints goes to standard error. The exit code is 0 if the module returns, with or without a result,
@@ -124,11 +135,15 @@ internal sealed class TryCommand
     {
         var wanted = parse.GetValue(name)!;
         var isRecorded = parse.GetValue(records) is not null;
-        var configured = InputFiles.Pipeline(options.Pipeline);
+        var error = parse.InvocationConfiguration.Error;
+        using var target = isRecorded || parse.GetValue(at) is null ? null
+            : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
+        var nowMs = desk.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var log = target is null ? null : new KafkaHistory(target, nowMs, error);
+        var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
             throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
-        configured = EnableOnly(configured, wanted, isRecorded);
-        var error = parse.InvocationConfiguration.Error;
+        configured = log?.Select([wanted]) ?? EnableOnly(configured, wanted, isRecorded);
         await using var modules = LocalModules.Load(configured, options.Code, error, options.WorkersOf, text =>
         {
             // Why this one does not load is said once, at the end.
@@ -137,7 +152,14 @@ internal sealed class TryCommand
         var module = modules.ByName.GetValueOrDefault(wanted)
             ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
         ModuleInput? given = null;
-        if (isRecorded) given = RecordedInput(parse, configured, modules.ByName, wanted);
+        HashSet<string> stateful = [];
+        RecordHistory? recorded = null;
+        var isPast = isRecorded || log is not null;
+        var selected = parse.GetValue(station) is { } typed ? StationIds.InCase(typed, configured.IdCase) : null;
+        var batch = parse.GetValue(at) is not { } batchId ? null
+            : target is null ? new PastBatch(batchId, long.MinValue)
+            : await PastBatch.FindAsync(target, configured, configured.Modules[wanted], batchId, selected!, nowMs, cancellation).ConfigureAwait(false);
+        if (isPast) await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
         else
         {
             var id = parse.GetValue(station)!;
@@ -163,7 +185,22 @@ internal sealed class TryCommand
         }
 
         var limit = TimeSpan.FromMilliseconds(configured.Modules[wanted].CallTimeoutMs);
-        return await CallAsync(module, given!, limit, look.AsJson(parse), parse.InvocationConfiguration.Output, error, cancellation).ConfigureAwait(false);
+        var view = new CallView(look.AsJson(parse), parse.InvocationConfiguration.Output, error) { StopsAtState = isPast && !stateful.Contains(wanted) };
+        if (await CallAsync(module, given!, limit, view, cancellation).ConfigureAwait(false) is { } code) return code;
+        await error.WriteLineAsync($"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.")
+            .ConfigureAwait(false);
+        stateful.Add(wanted);
+        await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
+        return (await CallAsync(module, given!, limit, view with { StopsAtState = false, ShowsInput = false }, cancellation).ConfigureAwait(false))!.Value;
+
+        async Task RebuildAsync()
+        {
+            var history = log is null ? recorded ??= OpenFile(parse, configured, options.Code)
+                : await log.OpenAsync(configured, batch!.TimeMs, null, stateful, cancellation).ConfigureAwait(false);
+            var fromMs = batch?.TimeMs ?? long.MinValue;
+            var calls = new PastCalls(configured, modules.ByName, stateful, selected, cancellation) { FromMs = fromMs };
+            given = new PastInput(configured, configured.Modules[wanted], selected, batch, calls).Find(history, error, cancellation);
+        }
     }
 
     private static string RecordsExample(PipelineConfiguration pipeline, string? declaration, string module, string id)
@@ -195,36 +232,25 @@ internal sealed class TryCommand
         };
     }
 
-    private ModuleInput RecordedInput(ParseResult parse, PipelineConfiguration configured, IReadOnlyDictionary<string, IModule> modules, string wanted)
+    private RecordHistory OpenFile(ParseResult parse, PipelineConfiguration configured, CodeOptions code)
     {
-        var all = new Dictionary<string, IModule>(modules, StringComparer.Ordinal) { [wanted] = new NoResultModule(wanted) };
         var file = parse.GetValue(records)!;
-        var text = input ?? InputFiles.Records(file, parse.GetValue(encoding));
-        if (file == "-") input = text;
-        var calls = PipelineRun.Run(configured, all, file, text, parse.GetValue(topic)).InputsOf(wanted);
-        // The records may end before their first period does.
-        var periodMs = configured.Topics.Values.Where(declared => declared.Grid is { IsSampled: true }).Max(declared => declared.PeriodMs);
-        if (periodMs is { } extraMs && !calls.Any(call => call.Station == (parse.GetValue(station) ?? call.Station)))
-            calls = PipelineRun.Run(configured, all, file, text, parse.GetValue(topic), extraMs).InputsOf(wanted);
-        if (calls.Count == 0)
-            throw new BadArgumentsException(
-                $"These records do not trigger {wanted}, which reads {string.Join(", ", configured.Modules[wanted].Topics)}. "
-                + "Run \"analytics trace\" to see how they are processed.");
-        return parse.GetValue(station) is not { } id ? calls[^1]
-            : calls.LastOrDefault(call => call.Station == id)
-            ?? throw new BadArgumentsException(
-                $"These records do not trigger {wanted} for station {id}.{UsageErrors.DidYouMean(id, calls.Select(call => call.Station).Distinct())}");
+        var history = piped ?? FileHistory.Open(configured, code, file, parse.GetValue(encoding), parse.GetValue(topic));
+        if (file == "-") piped = history;
+        return history with { Pipeline = configured };
     }
 
-    private static async Task<int> CallAsync(
-        IModule module, ModuleInput input, TimeSpan limit, bool asJson, TextWriter output, TextWriter error, CancellationToken cancellation)
+    // Returns the exit code, or null if the view stops at a private state and the call has returned one.
+    private static async Task<int?> CallAsync(IModule module, ModuleInput input, TimeSpan limit, CallView view, CancellationToken cancellation)
     {
+        var (asJson, output, error) = view;
         // What it takes to load it is none of its call's time.
         if (module is PythonModule python && await python.Workers.LoadAsync().WaitAsync(LoadLimit, cancellation).ConfigureAwait(false) is { } reason)
             throw new BadArgumentsException($"Cannot load module {module.Name}: {reason}");
         if (module is MissingModule missing) throw new BadArgumentsException($"Cannot load module {module.Name}: {missing.Reason}");
         var given = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
-        if (!asJson) await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);
+        if (!asJson && view.ShowsInput)
+            await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);
         var begun = Stopwatch.GetTimestamp();
         try
         {
@@ -232,6 +258,7 @@ internal sealed class TryCommand
             var call = Task.Run(() => module.CallAsync(input, cancellation).AsTask(), cancellation);
             // Processes look after the time themselves.
             var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation).ConfigureAwait(false);
+            if (view.StopsAtState && !result.State.IsEmpty) return null;
             var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
             if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new InvalidOperationException(invalid.Reason);
             var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
@@ -262,11 +289,12 @@ internal sealed class TryCommand
         }
     }
 
-    /// <summary>A stand-in module that returns no result.</summary>
-    private sealed class NoResultModule(string name) : SynchronousModule
+    /// <summary>Where and how a call is printed.</summary>
+    private sealed record CallView(bool AsJson, TextWriter Output, TextWriter Error)
     {
-        public override string Name => name;
+        public bool ShowsInput { get; init; } = true;
 
-        public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) => ModuleResult.Nothing;
+        /// <summary>True if the input lacks the state of earlier calls, so that the result of a module with private state would be wrong.</summary>
+        public bool StopsAtState { get; init; }
     }
 }

@@ -97,15 +97,17 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
 
         /// <exception cref="BadArgumentsException">A file cannot be used.</exception>
         /// <exception cref="BrokerUnavailableException">No broker answers within a few seconds, or none that can be used.</exception>
-        public async Task<KafkaTarget> FindAsync(ParseResult parse, string client, CancellationToken cancellation)
+        public async Task<KafkaTarget> FindAsync(ParseResult parse, string client, CancellationToken cancellation, IReadOnlyList<string>? settings = null)
         {
             var environment = NodeConfiguration.ProcessEnvironment();
             var named = parse.GetValue(bootstrap);
+            settings ??= [];
             var reading = NodeConfiguration.ReadWith(
-                parse.GetValue(pipeline), parse.GetValue(config), environment, named is null ? [] : [$"kafka.bootstrapServers={named}"]);
+                parse.GetValue(pipeline), parse.GetValue(config), environment, named is null ? settings : [.. settings, $"kafka.bootstrapServers={named}"]);
             var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
             // Somebody has chosen this configuration; the one that is taken by itself knows less than a node that runs.
-            var isChosen = named is not null || reading.IsChosen;
+            var isChosen = named is not null || reading.IsChosen
+                || settings.Any(setting => setting.StartsWith("kafka.bootstrapServers=", StringComparison.OrdinalIgnoreCase));
             var http = NodeClient.Connect(parse, NodeLimit);
             var cluster = await AskAsync(http, "cluster?scope=node", cancellation).ConfigureAwait(false);
             if (cluster is null && parse.GetResult(address) is { Implicit: false })

@@ -1,0 +1,229 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Tool.Cli.Rendering;
+using Analytics.Actors.Tool.Cli.Topics;
+
+namespace Analytics.Actors.Tool.Cli.Models;
+
+/// <summary>The <c>recompute</c> command: computes a module's past results again from Kafka with the current code. It never touches live state.</summary>
+internal sealed class RecomputeCommand
+{
+    private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(90);
+
+    private readonly Option<string> module = new("--module") { Description = "The module whose results are computed.", HelpName = "NAME", Required = true };
+    private readonly TimeRangeOptions times = new("Compute the calls");
+    private readonly Option<string?> station = new("--station") { Description = "Compute only the results of this station.", HelpName = "ID" };
+    private readonly Option<string?> file = new("--out")
+    {
+        Description = "Write the uploads to this file as JSON Lines. Use - for standard output.", HelpName = "FILE",
+    };
+    private readonly Option<bool> publish = new("--publish") { Description = "Publish the uploads to the module's output topic, after a confirmation." };
+    private readonly Option<bool> yes = ApiView.YesOption();
+    private readonly CliContext context;
+    private readonly KafkaTarget.Options kafka;
+    private readonly Command command;
+
+    public RecomputeCommand(CliContext context)
+    {
+        this.context = context;
+        times.Since.Required = true;
+        command = new Command("recompute", "Compute a module's past results again with the current code, each from the windows as they were then.")
+        {
+            module, times.Since, times.Until, station, file, publish, yes,
+        };
+        kafka = new KafkaTarget.Options(command);
+    }
+
+    public Command Command()
+    {
+        module.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Modules.Keys));
+        command.SetAction(RunAsync);
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics recompute --module load_prediction --since 3d --out results.jsonl
+              analytics recompute --module load_prediction --since 2025-11-04 --until 2025-11-05 --station 4403001 --publish
+
+            The command reads the source topics from Kafka and runs the code on this machine. It does not change the state of any node.
+            Published uploads have their original batch_id, a higher revision and "recomputed": true. Dependent modules ignore them.
+            You can interrupt the command and repeat it. A repeat skips the results that have already been published.
+            """);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parse, CancellationToken cancellation)
+    {
+        CheckDestination(parse);
+        var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        using var target = await kafka.FindAsync(parse, "analytics-recompute", cancellation).ConfigureAwait(false);
+        var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
+        if (range.SinceMs > nowMs) throw new BadArgumentsException($"--since {parse.GetValue(times.Since)}: The time is in the future.");
+        var history = new KafkaHistory(target, nowMs, error);
+        var request = new RecomputeRequest(
+            history.Select([parse.GetValue(module)!]), target.PipelineVersion, parse.GetValue(module)!, range.SinceMs!.Value,
+            Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1), parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
+        var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error) : null;
+        if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
+
+        using var uploads = SpooledUpload.NewSpool();
+        var run = await ComputeAsync(request, history, target.Code, uploads, error, cancellation).ConfigureAwait(false);
+        var computed = $"{Count(run.Results, "result")} of {request.Name} in {Count(uploads.Count, "upload")}";
+        if (uploads.Count == 0)
+        {
+            var which = request.Station is null ? "" : $" for station {Tables.Visible(request.Station)}";
+            await error.WriteLineAsync($"There are no results of {request.Name}{which} "
+                + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}. Nothing was written.").ConfigureAwait(false);
+            return CommandRoot.Failed;
+        }
+
+        if (publisher is not null) return await PublishAsync(parse, request, publisher, uploads, computed, cancellation).ConfigureAwait(false);
+        var path = parse.GetValue(file)!;
+        await WriteAsync(uploads, path, output).ConfigureAwait(false);
+        await (path == "-" ? error : output).WriteLineAsync($"Wrote {computed}{(path == "-" ? "" : $" to {path}")}.").ConfigureAwait(false);
+        return CommandRoot.Done;
+    }
+
+    // These mistakes are refused before the long computation.
+    private void CheckDestination(ParseResult parse)
+    {
+        var path = parse.GetValue(file);
+        if (parse.GetValue(publish) == (path is not null)) throw new BadArgumentsException("Pass either --out FILE or --publish.");
+        if (path is null && !parse.GetValue(yes) && !context.IsInteractive)
+            throw new BadArgumentsException("--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
+        if (path is null or "-") return;
+        if (Path.GetExtension(path).ToLowerInvariant() is ".parquet" or ".csv")
+            throw new BadArgumentsException($"--out {path}: recompute writes JSON Lines. Use a name that ends in .jsonl.");
+        try
+        {
+            if (!File.Exists(path)) File.Create(path, 1, FileOptions.DeleteOnClose).Dispose();
+        }
+        catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new BadArgumentsException($"--out {path}: cannot write the file: {wrong.Message}");
+        }
+    }
+
+    private static async Task<RecomputeObserver> ComputeAsync(
+        RecomputeRequest request, KafkaHistory history, CodeOptions code, RecomputeSpool<SpooledUpload> uploads, TextWriter error,
+        CancellationToken cancellation)
+    {
+        await using var modules = LocalModules.Load(request.Pipeline, code, error, warn: _ => { });
+        foreach (var enabled in request.Pipeline.Modules.Values.Where(declared => declared.Enabled))
+            await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
+
+        HashSet<string> stateful = [];
+        RecomputeObserver? run = null;
+        await PastCalls.WithStateAsync(stateful, async () =>
+        {
+            uploads.Clear();
+            var calls = new PastCalls(request.Pipeline, modules.ByName, stateful, request.Station, cancellation)
+            {
+                // A window batch that ends in the range needs the outcomes of its whole window.
+                FromMs = request.SinceMs - KafkaLeadIn.BatchSpanMs(request.Module), UntilMs = request.UntilMs,
+            };
+            var records = await history.OpenAsync(request.Pipeline, request.SinceMs, request.UntilMs, stateful, cancellation).ConfigureAwait(false);
+            OfflineRun.Run(records, run = new RecomputeObserver(request, calls, uploads), error, cancellation);
+        }).ConfigureAwait(false);
+        foreach (var note in Notes(request, run!, stateful)) await error.WriteLineAsync(note).ConfigureAwait(false);
+        return run!;
+    }
+
+    // Without this check, a dependency without code would yield plausible results from incomplete inputs.
+    private static async Task RequireCodeAsync(string name, IModule? loaded, CodeOptions code, CancellationToken cancellation)
+    {
+        var reason = loaded switch
+        {
+            null => "The pipeline specifies no \"code\" for it, and it is not a built-in module.",
+            MissingModule missing => missing.Reason,
+            PythonModule python => await python.Workers.LoadAsync().WaitAsync(LoadLimit, cancellation).ConfigureAwait(false),
+            _ => null,
+        };
+        if (reason is null) return;
+        throw new BadArgumentsException(
+            $"Cannot load module {name}: {reason}\nThe code runs on this machine, from {string.Join(", ", code.Folders)}. Use --config to change the folders.");
+    }
+
+    private static IEnumerable<string> Notes(RecomputeRequest request, RecomputeObserver run, HashSet<string> stateful)
+    {
+        foreach (var (name, firstMs) in run.FirstCallMs)
+        {
+            var declared = request.Pipeline.Modules[name];
+            if (stateful.Contains(name) || declared.ReadsOwnOutput)
+            {
+                yield return $"Note: {name} {(stateful.Contains(name) ? "keeps private state" : "reads its own previous result")}. It started empty at "
+                    + $"{RecordTimestamp.Format(firstMs)}, with the oldest records in Kafka. The live state may have started at another time.";
+            }
+
+            if (declared.IntervalMs is not null)
+                yield return $"Note: The interval of {name} starts with each station's oldest record in Kafka. The live calls may have had other times.";
+        }
+
+        if (run.Renamed > 0)
+        {
+            yield return $"Note: The live batch ids of {Count(run.Renamed, "upload")} end in a node's call counter, which cannot be reproduced. "
+                + "The new ids end in recomputed-TIME-N. Match these uploads by station and record_timestamp.";
+        }
+
+        if (run.CallsWithoutResult > 0) yield return $"Calls without a result: {Count(run.CallsWithoutResult)}, last: {Tables.Visible(run.Reason!)}";
+    }
+
+    private static async Task WriteAsync(RecomputeSpool<SpooledUpload> uploads, string path, TextWriter output)
+    {
+        await using var written = path == "-" ? null : new StreamWriter(path);
+        foreach (var upload in uploads.Read()) await (written ?? output).WriteAsync($"{Encoding.UTF8.GetString(upload.Json)}\n").ConfigureAwait(false);
+    }
+
+    private async Task<int> PublishAsync(
+        ParseResult parse, RecomputeRequest request, RecomputePublisher publisher, RecomputeSpool<SpooledUpload> uploads, string computed,
+        CancellationToken cancellation)
+    {
+        var (output, error, topic) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error, request.Module.OutputTopic);
+        var plan = await publisher.PlanAsync(uploads, cancellation).ConfigureAwait(false);
+        var version = RecomputedUpload.Read(uploads.Read().First().Json)!.Version;
+        await output.WriteLineAsync($"Computed {computed}{(version is null ? "" : $" with version {version}")}, "
+            + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}.").ConfigureAwait(false);
+        var count = plan.Count;
+        if (count < uploads.Count)
+            await output.WriteLineAsync($"Skipping {Count(uploads.Count - count, "upload")}: already published, or superseded.").ConfigureAwait(false);
+        if (count == 0)
+        {
+            await output.WriteLineAsync("There is nothing to publish.").ConfigureAwait(false);
+            return CommandRoot.Done;
+        }
+
+        var intent = $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn.";
+        await output.WriteLineAsync(intent).ConfigureAwait(false);
+        if (!parse.GetValue(yes))
+        {
+            await output.WriteAsync("Continue? [y/N] ").ConfigureAwait(false);
+            var answer = await Task.Run(Console.In.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
+        }
+
+        try
+        {
+            await publisher.PublishAsync(uploads, plan, context.Time, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            await error.WriteLineAsync($"Published at least {Count(publisher.Published)} of {Count(count, "upload")}. Repeat the command to publish the rest.")
+                .ConfigureAwait(false);
+            throw;
+        }
+
+        await output.WriteLineAsync($"Published {Count(publisher.Published, "upload")} to {topic}.").ConfigureAwait(false);
+        if (publisher.TooLarge == 0) return CommandRoot.Done;
+        await error.WriteLineAsync($"Not published because of the size limit: {Count(publisher.TooLarge, "upload")}.").ConfigureAwait(false);
+        return CommandRoot.Failed;
+    }
+
+    private static string Count(long number, string? noun = null) =>
+        string.Create(CultureInfo.InvariantCulture, $"{number:N0}{(noun is null ? "" : $" {noun}{(number == 1 ? "" : "s")}")}");
+}
