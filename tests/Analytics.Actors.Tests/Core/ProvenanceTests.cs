@@ -115,8 +115,9 @@ public class ProvenanceTests
     [Fact]
     public void A_global_record_and_a_charging_order_pass_on_their_times()
     {
-        var node = new CoreNode(With(""" "g": { "topics": ["METERS", "CALENDAR"], "trigger": { "event": ["CALENDAR"] } }, "o": { "topics": ["ORDERS"] } """)
-            .Replace("\"triggers\": false", "\"triggers\": true", StringComparison.Ordinal));
+        var node = new CoreNode(With("""
+            "g": { "topics": ["METERS", "CALENDAR"], "trigger": { "event": ["CALENDAR"] }, "batch": "none" }, "o": { "topics": ["ORDERS"] }
+            """).Replace("\"triggers\": false", "\"triggers\": true", StringComparison.Ordinal));
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Calendar, """{"day":1}""", timestampMs: RecordMs);
         node.Produce(Orders, Order("S1", 1), timestampMs: RecordMs + 1);
