@@ -15,7 +15,8 @@ internal static class ForecastSimulator
 {
     private const int Partitions = 2;
 
-    private static readonly PipelineConfiguration Pipeline = PipelineReader.Read(Encoding.UTF8.GetBytes(ForecastWorkload.Pipeline), "simulation").Configuration!;
+    private static readonly PipelineConfiguration Pipeline =
+        PipelineReader.Read(Encoding.UTF8.GetBytes(ForecastWorkload.Pipeline), "simulation").Configuration!;
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
@@ -51,8 +52,9 @@ internal static class ForecastSimulator
         var rows = ForecastWorkload.Draw(world.Random, $"S{number}");
         var delaysMs = rows.Select(_ => world.Between(0, Simulator.FaultPhaseMs - 2_000)).Order().ToList();
         var partition = new TopicPartition(ForecastWorkload.Topic, number % Partitions);
+        var key = Encoding.UTF8.GetBytes(rows[0].Station);
         foreach (var (row, delayMs) in rows.Zip(delaysMs))
-            world.After(delayMs, () => cluster.Log.Append(partition, world.NowMs, Encoding.UTF8.GetBytes(row.Station), Encoding.UTF8.GetBytes(row.ToJson()), null));
+            world.After(delayMs, () => cluster.Log.Append(partition, world.NowMs, key, Encoding.UTF8.GetBytes(row.ToJson()), null));
         return rows;
     }
 
@@ -64,7 +66,8 @@ internal static class ForecastSimulator
         {
             var shards = cluster.Alive.SelectMany(process => process.Core.Running).ToList();
             if (shards.Count == cluster.Settings.ShardCount && !cluster.PendingWork.Any()
-                && shards.TrueForAll(shard => shard.Epoch == cluster.Store.EpochOf(shard.Id) && shard is { IsDirty: false, IsCommitting: false, IsScanned: true }))
+                && shards.TrueForAll(shard => shard.Epoch == cluster.Store.EpochOf(shard.Id)
+                    && shard is { IsDirty: false, IsCommitting: false, IsScanned: true }))
                 return shards;
         }
 

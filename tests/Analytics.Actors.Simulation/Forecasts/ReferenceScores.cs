@@ -42,7 +42,8 @@ internal static class ReferenceScores
             newest = Math.Max(newest, row.Period);
             var oldest = newest - Window + 1;
             if (measured.Keys.Min() > oldest) continue;
-            windowByOrigin[newest] = [.. Enumerable.Range(oldest, Window).Select(period => measured.TryGetValue(period, out var value) ? value : (double?)null)];
+            windowByOrigin[newest] =
+                [.. Enumerable.Range(oldest, Window).Select(period => measured.TryGetValue(period, out var value) ? value : (double?)null)];
         }
 
         foreach (var (origin, window) in windowByOrigin)

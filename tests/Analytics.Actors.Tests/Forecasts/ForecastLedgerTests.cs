@@ -45,7 +45,8 @@ public class ForecastLedgerTests(ITestOutputHelper output)
 
         void CompleteAll()
         {
-            while (node.WaitingCalls is [var call, ..]) node.Complete(Module, call.Station, new CallOutcome(CallOutcomeKind.Result, ResultOf(call.Call.Input), ""));
+            while (node.WaitingCalls is [var call, ..])
+                node.Complete(Module, call.Station, new CallOutcome(CallOutcomeKind.Result, ResultOf(call.Call.Input), ""));
         }
     }
 

@@ -112,7 +112,8 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
 
     private static void ShouldMatch(JsonNode live, JsonNode backtest)
     {
-        foreach (var (actual, expected) in ((string[])["yesterday", "beside_yesterday"]).Select(part => (live[part]!, backtest[part]!)).Append((live, backtest)))
+        string[] parts = ["yesterday", "beside_yesterday"];
+        foreach (var (actual, expected) in parts.Select(part => (live[part]!, backtest[part]!)).Append((live, backtest)))
             foreach (var name in (string[])["count", "mae", "wape", "bias"]) ((double)actual[name]!).ShouldBe((double)expected[name]!, 1e-9, name);
         ((double)live["skill"]!).ShouldBe((double)backtest["skill"]!, 1e-9);
     }
