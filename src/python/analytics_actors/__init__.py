@@ -66,6 +66,8 @@ class DataQuality(TypedDict):
     availability_ratio: float
     #: Seconds since the newest entry, by topic.
     age_seconds: Dict[str, float]
+    #: The number of periods without a measured value, for each grid and each padded window.
+    filled_periods: Dict[str, int]
     #: Outputs of modules that gave no result for this record, so that the data are of an earlier one.
     stale_topics: List[str]
     #: Members whose value another topic changed.
