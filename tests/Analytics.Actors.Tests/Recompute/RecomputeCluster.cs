@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tests.Kafka;
@@ -37,7 +36,6 @@ internal sealed class RecomputeCluster : IAsyncDisposable
 
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("recompute-test-");
     private readonly PartitionProducer producer;
-    private LocalModules? modules;
 
     public RecomputeCluster(string pipeline)
     {
@@ -69,8 +67,7 @@ internal sealed class RecomputeCluster : IAsyncDisposable
 
     public async Task StartNodeAsync()
     {
-        modules = LocalModules.Load(Pipeline, CodeOptions.Beside(PathOf("pipeline.json")), TextWriter.Null);
-        Node = new LiveNode(Broker, folder.FullName, Pipeline, [.. modules.ByName.Values]);
+        Node = new LiveNode(LiveNode.Options(Broker.BootstrapServers, folder.FullName) with { Code = CodeOptions.Beside(PathOf("pipeline.json")) }, Pipeline);
         await Node.StartAsync();
         await Node.WaitReadyAsync();
     }
@@ -108,7 +105,6 @@ internal sealed class RecomputeCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (Node is not null) await Node.DisposeAsync();
-        if (modules is not null) await modules.DisposeAsync();
         producer.Dispose();
         Broker.Dispose();
         folder.Delete(recursive: true);
