@@ -1,4 +1,5 @@
 using Analytics.Actors.Tests.CommandLines;
+using Analytics.Actors.Tests.Pipeline;
 
 namespace Analytics.Actors.Tests.Workers;
 
@@ -23,15 +24,15 @@ public sealed class ModuleFileCommandTests : IAsyncLifetime
     private string PipelineFile => Path.Combine(folder.Root, "pipeline.json");
 
     [Fact]
-    public async Task Config_check_refuses_a_missing_file_and_a_file_that_load_rejects()
+    public void Config_check_refuses_a_missing_file_and_a_file_that_load_rejects()
     {
-        var missing = await CommandRun.RunAsync("config", "check", "--pipeline", PipelineFile);
-        missing.Code.ShouldBe(2);
+        var missing = PipelineFiles.CheckFile(PipelineFile);
+        missing.ExitCode.ShouldBe(2);
         missing.Error.ShouldContain("modules.m.files: value \"model.txt\": \"model.txt\" was not found at");
         folder.Write("modules/model.txt", "corrupt");
-        (await CommandRun.RunAsync("config", "check", "--pipeline", PipelineFile)).Error.ShouldContain("(m.py:4, in load)");
+        PipelineFiles.CheckFile(PipelineFile).Error.ShouldContain("(m.py:4, in load)");
         folder.Write("modules/model.txt", "3");
-        (await CommandRun.RunAsync("config", "check", "--pipeline", PipelineFile)).Code.ShouldBe(0);
+        PipelineFiles.CheckFile(PipelineFile).ExitCode.ShouldBe(0);
     }
 
     [Fact]
