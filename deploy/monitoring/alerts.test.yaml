@@ -80,6 +80,22 @@ tests:
           - exp_labels: { job: analytics, severity: page }
             exp_annotations: { summary: "Records are consumed, but no uploads are produced", command: analytics modules list }
 
+  - name: a warm start makes progress for 30 minutes and then stalls
+    interval: 1m
+    input_series:
+      - { series: 'up{job="analytics", instance="a"}', values: 1x60 }
+      - { series: 'data_analysis_warm_records{job="analytics", instance="a"}', values: 100000-1000x30 70000x30 }
+      - { series: 'data_analysis_lag_records{job="analytics", instance="a", topic="T", partition="0"}', values: 0+1000x60 }
+      - { series: 'data_analysis_fetched_records_total{job="analytics", instance="a", topic="U"}', values: 0+600x60 }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname=~"AnalyticsLagGrows|AnalyticsNoUploads", alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+      - expr: count(ALERTS{alertname=~"AnalyticsLagGrows|AnalyticsNoUploads", alertstate="firing"})
+        eval_time: 60m
+        exp_samples:
+          - { labels: '{}', value: 2 }
+
   - name: records, calls and checkpoints that fail
     interval: 1m
     input_series:

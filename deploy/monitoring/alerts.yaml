@@ -31,10 +31,12 @@ groups:
           summary: "{{ $labels.topic }} partition {{ $labels.partition }} is stopped until an operator sets its position"
           command: analytics positions show
 
+      # Live records wait during a warm start, so this alert and the next one do not fire while the remaining history shrinks.
       - alert: AnalyticsLagGrows
         expr: >-
           sum by (job, topic) (data_analysis_lag_records{job="analytics"}) > 10000
           and deriv(sum by (job, topic) (data_analysis_lag_records{job="analytics"})[10m:1m]) > 0
+          unless on (job) deriv(sum by (job) (data_analysis_warm_records{job="analytics"})[10m:1m]) < 0
         for: 10m
         labels: { severity: page }
         annotations:
@@ -46,6 +48,7 @@ groups:
         expr: >-
           sum by (job) (rate(data_analysis_fetched_records_total{job="analytics"}[10m])) > 0
           unless sum by (job) (rate(data_analysis_produce_seconds_count{job="analytics", topic!~".+[.](dead-letters|replays)"}[10m])) > 0
+          unless deriv(sum by (job) (data_analysis_warm_records{job="analytics"})[10m:1m]) < 0
         for: 5m
         labels: { severity: page }
         annotations:

@@ -25,7 +25,8 @@ internal static class SourceQueries
                     next_offset = excluded.next_offset, last_timestamp_ms = excluded.last_timestamp_ms,
                     last_checksum = excluded.last_checksum, is_wanted = excluded.is_wanted, topic_id = excluded.topic_id
                 WHERE excluded.incarnation > source.incarnation OR (excluded.incarnation = source.incarnation AND NOT excluded.is_wanted
-                    AND (source.next_offset < 0 OR excluded.next_offset = source.next_offset OR excluded.gap_reason <> ''))
+                    AND (source.next_offset < 0 OR excluded.gap_reason <> ''
+                        OR (excluded.next_offset = source.next_offset AND (excluded.gap_from <> source.gap_from OR excluded.gap_to = source.gap_to))))
                 """,
                 source.Partition.Topic, source.Partition.Partition, source.PartitionCount, source.Incarnation, source.GapFrom, source.GapTo, source.GapReason,
                 source.GapAtMs, source.Next, source.LastTimestampMs, source.LastChecksum, source.IsSeekRequested, source.TopicId);

@@ -13,6 +13,7 @@ internal sealed record SimulationResult(
 {
     public bool UsesTelemetry { get; init; }
     public bool UsesForecasts { get; init; }
+    public bool UsesWarm { get; init; }
 }
 
 /// <summary>Runs one seed: a phase with faults, then a healing phase in which the cluster must become idle with all invariants intact.</summary>
@@ -25,6 +26,7 @@ internal static class Simulator
     {
         if (bug.UsesTelemetry) return TelemetrySimulator.Run(seed, bug, nodes, keepsHistory);
         if (bug.UsesForecasts) return ForecastSimulator.Run(seed, bug, nodes, keepsHistory);
+        if (bug.UsesWarm) return WarmSimulator.Run(seed, bug, nodes, keepsHistory);
         var world = new World(seed, keepsHistory);
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
@@ -82,7 +84,7 @@ internal static class Simulator
         }
 
         return new SimulationResult(seed, verdict, cluster.Checkers.Findings, world.TraceHash, cluster.Scenario, faults, cluster.Checkers, world.History,
-            world.NowMs - World.StartMs) { UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts };
+            world.NowMs - World.StartMs) { UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts, UsesWarm = cluster.Bug.UsesWarm };
     }
 
     internal static readonly Dictionary<string, int> PartitionCounts = new() { [Workload.FirstOutput] = 2, [Workload.SecondOutput] = 1,

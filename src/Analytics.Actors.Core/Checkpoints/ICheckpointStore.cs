@@ -253,17 +253,28 @@ internal sealed record PartitionRow(TopicPartition Partition, int PartitionCount
     /// <summary>The partition is stopped at <see cref="GapFrom"/> until an operator decides.</summary>
     public bool IsStopped => GapFrom >= 0 && GapTo < 0;
 
+    /// <summary>
+    /// The first offset after the warm history, or -1 if this incarnation has none. It is stored in <see cref="GapTo"/>, which is free while the row has
+    /// no gap. The first gap replaces it, because that gap starts a new incarnation or lies beyond the history.
+    /// </summary>
+    public long WarmUntil => GapFrom < 0 && GapReason.Length == 0 ? GapTo : -1;
+
+    /// <summary>Returns the row of a first opening that reads warm history from <paramref name="begin"/> up to <see cref="Next"/>.</summary>
+    public PartitionRow WithHistory(long begin) => begin < Next ? this with { Next = begin, GapFrom = -1, GapTo = Next, GapReason = "", GapAtMs = -1 } : this;
+
     /// <summary>Returns the row with another position in the same incarnation, and clears the seek request.</summary>
     public PartitionRow At(PartitionPosition position) =>
         this with { Next = position.Next, LastTimestampMs = position.LastTimestampMs, LastChecksum = position.LastChecksum, IsSeekRequested = false };
 
     /// <summary>
     /// Returns true if this row may replace the stored row. The incarnation never decreases, and a seek request needs a new incarnation, so only one
-    /// of two concurrent position changes succeeds. The start offset of an incarnation is written once and changes only for a gap.
+    /// of two concurrent position changes succeeds. The start offset of an incarnation and its <see cref="WarmUntil"/> are written once and
+    /// change only for a gap.
     /// </summary>
     public bool MayReplace(PartitionRow stored) =>
         Incarnation > stored.Incarnation
-        || (Incarnation == stored.Incarnation && !IsSeekRequested && (stored.Next < 0 || Next == stored.Next || GapReason.Length > 0));
+        || (Incarnation == stored.Incarnation && !IsSeekRequested
+            && (stored.Next < 0 || (Next == stored.Next && (GapFrom != stored.GapFrom || GapTo == stored.GapTo)) || GapReason.Length > 0));
 }
 
 /// <summary>The node that last took over a shard, and the epoch of that takeover.</summary>

@@ -11,6 +11,9 @@ internal sealed class SharedFetches
     private readonly List<Shard> shards = [];
     private bool isAnyTouched;
 
+    // The sum of the shards' warming versions. Null until a partition with warm history is opened.
+    private int? warmingVersion;
+
     public IEnumerable<SourceOpening> Openings => readings.Values.Select(reading => reading.Opening);
 
     /// <summary>When one of them wants to hear of time, ms.</summary>
@@ -25,6 +28,7 @@ internal sealed class SharedFetches
             known.Close(effects);
         }
 
+        if (opening.WarmUntil > 0) warmingVersion ??= 0;
         var reading = readings[opening.Partition] = new SharedFetch(opening);
         foreach (var shard in shards) reading.Add(shard);
         isAnyTouched = true;
@@ -34,6 +38,7 @@ internal sealed class SharedFetches
     public void Close(TopicPartition partition, List<NodeEffect> effects)
     {
         if (readings.Remove(partition, out var reading)) reading.Close(effects);
+        foreach (var shard in shards) shard.Warming.Remove(partition);
     }
 
     public void Started(Shard shard)
@@ -68,6 +73,19 @@ internal sealed class SharedFetches
 
     /// <returns>Shards may have taken something.</returns>
     public bool Settle(long nowMs, List<NodeEffect> effects)
+    {
+        var hasTaken = SettleTouched(nowMs, effects);
+        // A shard that finishes the history of one partition may resume others.
+        while (warmingVersion is { } seen && shards.Sum(static shard => shard.Warming.Version) is var version && version != seen)
+        {
+            (warmingVersion, isAnyTouched) = (version, true);
+            hasTaken |= SettleTouched(nowMs, effects);
+        }
+
+        return hasTaken;
+    }
+
+    private bool SettleTouched(long nowMs, List<NodeEffect> effects)
     {
         var hasTaken = false;
         if (DueMs <= nowMs) isAnyTouched = true;

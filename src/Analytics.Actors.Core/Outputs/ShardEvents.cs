@@ -29,6 +29,9 @@ internal sealed record RecordMissing(ShardId Shard, SourcePartition Source, long
 /// <summary>The source log has lost the shard's position, and the shard skipped to a later offset.</summary>
 internal sealed record SourceSkipped(ShardId Shard, SourcePartition Source, long From, long To) : ShardEvent(Shard);
 
+/// <summary>The shard has read the warm history of all its source partitions.</summary>
+internal sealed record WarmingFinished(ShardId Shard) : ShardEvent(Shard);
+
 /// <summary>The source log has lost the shard's position. The shard stops reading the partition until an operator decides where to resume.</summary>
 internal sealed record SourceStopped(ShardId Shard, SourcePartition Source, long Position) : ShardEvent(Shard);
 

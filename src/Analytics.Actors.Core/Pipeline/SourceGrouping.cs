@@ -32,6 +32,12 @@ internal static class SourceGrouping
                 OutOfRange = Shared("outOfRange", topic => topic.OutOfRange),
                 Registry = Shared("schemaRegistry", topic => topic.Registry),
             };
+            if (settings.Start.Kind == StartKind.Earliest)
+            {
+                foreach (var (_, section) in members.Zip(sections).Where(member => member.First.Start.Kind != StartKind.Earliest))
+                    section.Find("warm")?.Warn($"has no effect, because another reader of \"{group.Key}\" starts at \"earliest\"");
+            }
+
             sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.Ocpp is null), .. protocols]));
 
             // A source has one position, so a key that one reader sets applies to all readers.

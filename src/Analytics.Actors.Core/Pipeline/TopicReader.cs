@@ -141,6 +141,9 @@ internal static class TopicReader
     {
         var source = section.Find("source")?.Text("the name of a Kafka topic");
         section.Forbid("source", source is not null && !IsTopicName(source), $"must be {TopicNameForm}");
+        var start = ReadStart(section, defaults.Start.Kind, timeZone);
+        if (start.Kind == StartKind.Earliest && section.Find("warm") is { } warm)
+            warm.Warn("has no effect, because no record precedes the start \"earliest\". Set \"start\" to \"latest\" or to a timestamp");
         return defaults with
         {
             Source = source,
@@ -148,7 +151,7 @@ internal static class TopicReader
             Unwrap = Wrappings.Read(section),
             Registry = section.Find("schemaRegistry")?.Choice(
                 ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None)) ?? defaults.Registry,
-            Start = ReadStart(section, defaults.Start.Kind, timeZone),
+            Start = start,
             WarmMs = section.Find("warm")?.Duration() ?? 0,
             AllowsZeroId = section.Find("allowZeroId")?.Flag() ?? false,
             OutOfRange = ReadOutOfRange(section, timeZone),

@@ -82,6 +82,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
 
     private static string DescribeSource(TopicConfiguration topic, PipelineConfiguration pipeline) => topic.OutputOf is not { } module
         ? $"consumed {DescribeStart(topic.Start)} if the consumer group has no stored offset"
+            + (topic.WarmMs > 0 && topic.Start.Kind != StartKind.Earliest
+                ? $"; the preceding {Configuration.DurationText.Of(topic.WarmMs)} fill the windows without calls" : "")
         : pipeline.IsLocalOutput(topic.Name)
         ? $"modules that depend on {module} receive its results directly"
             + (topic.External ? ", and the results of other producers (external) from Kafka" : "")
@@ -133,6 +135,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             changes.Add(new(what, written.Of("triggers"), after.Triggers ? "its records trigger module calls" : "its records stop triggering module calls"));
         if (before.OutOfRange != after.OutOfRange || before.Start != after.Start)
             changes.Add(new(what, written.Of("start", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
+        if (before.WarmMs != after.WarmMs)
+            changes.Add(new(what, written.Of("warm"), "applies only if the topic has no stored offset. A topic that is already consumed reads no history"));
         if (ShapeText(before) != ShapeText(after))
             changes.Add(new(what, written.Of(["fields", "fill", "pad", "absent", "orderBy", .. isOtherShape ? [] : new[] { "shape" }]),
                 "applies from the next module call. Windows keep the data that is still compatible"));

@@ -29,6 +29,9 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     private long? movedSinceMs;
     private PartitionCursor? found;
 
+    /// <summary>The partitions whose warm history the shard is still reading.</summary>
+    public WarmingPartitions Warming { get; } = new(settings.Pipeline);
+
     public bool IsDirty => dirty.Count > 0;
 
     /// <summary>When moved positions are to be written, ms; null: none are.</summary>
@@ -119,7 +122,13 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
             Move(new PartitionPosition(opening.Partition, opening.Begin, -1, 0, opening.Incarnation));
         }
 
-        if (log.Incarnation != opening.Incarnation || log.Received >= opening.First) return;
+        if (log.Incarnation != opening.Incarnation) return;
+        if (log.Received < opening.First) SkipLost(opening, log);
+        Warming.Open(opening, log.Received);
+    }
+
+    private void SkipLost(SourceOpening opening, PartitionCursor log)
+    {
         if (opening.SkipTo > log.Received)
         {
             outputs.Raise(new SourceSkipped(outputs.Shard, opening.Source, log.Received, opening.SkipTo.Value));
@@ -150,6 +159,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     {
         log.HasBacklog = run.Behind > 0;
         SkipTo(log, run.To, run.Last);
+        if (Warming.Advance(log.Partition, log.Received)) outputs.Raise(new WarmingFinished(outputs.Shard));
         movedSinceMs ??= moved.Count > 0 ? nowMs : null;
     }
 
@@ -183,7 +193,8 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     // other: so the hindmost one of each can always go on. And by rules that are older than the shard's owner has to know, records beyond them would
     // be taken apart otherwise than for others.
     private bool MayRead(SourceOpening opening) =>
-        !outputs.Outbox.HasPriorityMessages && !outputs.Outbox.IsFull(opening.Partition) && opening.Rules.Newest >= rulesKnown;
+        !outputs.Outbox.HasPriorityMessages && !outputs.Outbox.IsFull(opening.Partition) && opening.Rules.Newest >= rulesKnown
+        && !(Warming.Delays(opening.Partition.Topic) && Of(opening.Partition).Received >= opening.WarmUntil);
 
     private void Touch(PartitionCursor log)
     {

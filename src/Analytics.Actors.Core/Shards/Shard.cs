@@ -193,6 +193,9 @@ internal sealed class Shard
     /// <summary>See <see cref="PartitionCursors.Open"/>.</summary>
     public void Open(SourceOpening opening) => logs.Open(opening);
 
+    /// <summary>See <see cref="PartitionCursors.Warming"/>.</summary>
+    public WarmingPartitions Warming => logs.Warming;
+
     /// <summary>See <see cref="PartitionCursors.FetchOffset"/>.</summary>
     public long? FetchOffset(SourceOpening opening) => logs.FetchOffset(opening);
 

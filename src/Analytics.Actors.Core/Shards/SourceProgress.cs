@@ -38,6 +38,7 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
         // A buffered record or a refused message of another shard may belong to this topic.
         if (backlog.Fullness >= 1 || backlog.Count > 0 || backlog.HasRefusedMessages) return false;
         topic = settings.Pipeline.Topics.GetValueOrDefault(topic)?.SourceName ?? topic;
+        if (logs.Warming.Delays(topic)) return false;
         if (!settings.ReportsLogEnds) return !logs.HasBacklog(topic);
         if (latest is not var (ends, requestedMs) || requestedMs < timeMs) return false;
         // Positions only increase, so a topic stays read to its end until new end offsets arrive.

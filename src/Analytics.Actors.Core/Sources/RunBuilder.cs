@@ -22,6 +22,22 @@ internal sealed class RunBuilder(Func<long, ShardSettings> versions)
     /// <param name="end">The last known log end offset.</param>
     public void Read(SourceOpening opening, long from, IReadOnlyList<LogRecord> records, long to, long end, List<RoutedRun> runs)
     {
+        if (from < opening.WarmUntil) BuildWarm(opening, from, records, to, end, runs);
+        else Build(opening, from, records, to, end, runs);
+    }
+
+    // No run crosses the end of the warm history, because a shard may have to wait there.
+    private void BuildWarm(SourceOpening opening, long from, IReadOnlyList<LogRecord> records, long to, long end, List<RoutedRun> runs)
+    {
+        var until = opening.WarmUntil;
+        List<LogRecord> warm = [.. records.TakeWhile(record => record.Offset < until).Select(record => record with { IsWarm = true })];
+        var hasLive = warm.Count < records.Count || to > until;
+        Build(opening, from, warm, hasLive ? until : to, end, runs);
+        if (hasLive) Build(opening, until, [.. records.Skip(warm.Count)], to, end, runs);
+    }
+
+    private void Build(SourceOpening opening, long from, IReadOnlyList<LogRecord> records, long to, long end, List<RoutedRun> runs)
+    {
         RoutedRun? run = null;
         var shards = 0;
         if (opening.Reader is not null && records.Count > 0)

@@ -19,6 +19,9 @@ internal sealed record SourceOpening(TopicPartition Partition, int Incarnation, 
     /// <summary>An operator began this incarnation with <c>positions set</c>: the log and its offsets are those of the previous incarnation.</summary>
     public bool IsSetByOperator { get; init; }
 
+    /// <summary>The records below this offset are warm history (<see cref="PartitionRow.WarmUntil"/>).</summary>
+    public long WarmUntil { get; init; } = -1;
+
     /// <summary>The one shard that reads it, and takes its records apart itself; null: all do.</summary>
     public ShardId? Reader { get; init; }
 

@@ -176,6 +176,6 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private IReadOnlyList<SourceTopic> TopicsToRead(PipelineConfiguration pipeline) =>
         // Resharding aligns only the topics that all shards read. Keyed topics stay unread until it has finished.
         [.. pipeline.SourceTopics.Where(topic => !(parts.AlignsShards && topic.Keyed)).Select(
-            topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange)),
+            topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange, topic.WarmMs)),
         new SourceTopic($"{options.Group}.replays", new StartPosition(StartKind.Earliest), options.InternalOutOfRange)];
 }

@@ -33,6 +33,14 @@ internal static partial class RecordLogEvents
         EventName = "SourcePositioned")]
     public static partial void SourcePositioned(this ILogger logger, TopicPartition partition, long next, int incarnation);
 
+    [LoggerMessage(60, LogLevel.Information,
+        "Warming: Reading the history of partition {Partition} from offset {Next} up to {Until}. Its modules are called after the history has been read.",
+        EventName = "Warming")]
+    public static partial void Warming(this ILogger logger, TopicPartition partition, long next, long until);
+
+    [LoggerMessage(61, LogLevel.Information, "WarmingFinished: Shard {Shard} has read its warm history.", EventName = "WarmingFinished")]
+    public static partial void WarmingFinished(this ILogger logger, ShardId shard);
+
     [LoggerMessage(13, LogLevel.Error, "PartitionStopped: Partition {Partition} is not being consumed: {Reason}", EventName = "PartitionStopped")]
     public static partial void PartitionStopped(this ILogger logger, TopicPartition partition, string reason);
 

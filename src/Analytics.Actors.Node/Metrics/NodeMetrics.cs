@@ -40,6 +40,7 @@ internal sealed class NodeMetrics : IDisposable
     private readonly ConcurrentDictionary<ShardId, long> stations = [];
     private readonly ConcurrentDictionary<(ShardId Shard, string Topic), long> windowBytes = [];
     private readonly ConcurrentDictionary<TopicPartition, long> lags = [];
+    private long warmRecords;
     private readonly ConcurrentDictionary<TopicPartition, string> stoppedPartitions = [];
     private readonly ConcurrentDictionary<TopicPartition, long> misplaced = [];
     private readonly ConcurrentDictionary<(string Module, bool TimedOut), long> batches = [];
@@ -112,6 +113,8 @@ internal sealed class NodeMetrics : IDisposable
             "Records of a topic keyed by station that were not in their station's partition or had a different key.");
         meter.CreateObservableGauge("data_analysis_lag_records", LagByPartition, null,
             "Consumer lag of each partition that this node reads: the number of records that the slowest shard has not processed yet.");
+        meter.CreateObservableGauge("data_analysis_warm_records", () => Volatile.Read(ref warmRecords), null,
+            "Number of records of warm history that remain in the partitions that this node reports. Modules of those topics are not called yet.");
         pendingCalls = meter.CreateGauge<long>("data_analysis_owed_calls", null, "Number of pending module calls, running or queued.");
         pendingSeconds = meter.CreateGauge<double>("data_analysis_owed_seconds", null, "Age in seconds of the oldest pending module call.");
 
@@ -293,6 +296,8 @@ internal sealed class NodeMetrics : IDisposable
     }
 
     public void Lag(string topic, int partition, long value) => lags[new TopicPartition(topic, partition)] = value;
+
+    public void WarmRecords(long count) => Volatile.Write(ref warmRecords, count);
 
     public void PendingCalls(int calls, double seconds)
     {

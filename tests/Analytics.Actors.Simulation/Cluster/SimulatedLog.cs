@@ -11,6 +11,9 @@ internal sealed record StoredRecord(long Offset, long TimestampMs, byte[]? Key, 
 
     /// <summary>It has no value at all.</summary>
     public bool IsEmpty { get; init; }
+
+    /// <summary>The record has the header <c>aa-warm</c>.</summary>
+    public bool IsWarm { get; init; }
 }
 
 /// <summary>A minimal model of Kafka. Partitions can be appended to, trimmed at the start, and deleted and re-created.</summary>
@@ -56,10 +59,12 @@ internal sealed class SimulatedLog
         partitions.TryGetValue(partition, out var found) ? found.Records : [];
 
     /// <param name="isTransaction">The record is a transaction of its own: the marker that commits it stands behind it.</param>
-    public long Append(TopicPartition partition, long timestampMs, byte[]? key, byte[] value, string? origin, bool isTransaction = false, bool isEmpty = false)
+    public long Append(
+        TopicPartition partition, long timestampMs, byte[]? key, byte[] value, string? origin, bool isTransaction = false, bool isEmpty = false,
+        bool isWarm = false)
     {
         var into = Of(partition);
-        var record = new StoredRecord(into.Records.Count, timestampMs, key, value, origin) { IsEmpty = isEmpty };
+        var record = new StoredRecord(into.Records.Count, timestampMs, key, value, origin) { IsEmpty = isEmpty, IsWarm = isWarm };
         into.Records.Add(record);
         if (isTransaction) into.Records.Add(new StoredRecord(record.Offset + 1, timestampMs, null, [], null) { IsMarker = true });
         Landed?.Invoke(partition, record);

@@ -55,6 +55,8 @@ internal sealed class SimulatedProcess
         PlanStallCheck();
     }
 
+    public Cluster Cluster => cluster;
+
     public int Node { get; }
     public string Name { get; }
     public SourceHost Sources { get; }

@@ -19,6 +19,7 @@ internal sealed class SourceHost
     private readonly Dictionary<TopicPartition, SourceOpening> openings = [];
     private readonly Dictionary<TopicPartition, int> incarnations = [];
     private readonly HashSet<TopicPartition> opening = [];
+    private readonly List<SourceOpening> unannounced = [];
     private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), Reading> readings = [];
 
     public SourceHost(Cluster cluster, SimulatedProcess process)
@@ -130,7 +131,12 @@ internal sealed class SourceHost
             incarnations[partition] = cluster.Log.Incarnation(partition);
             World.Note($"{process.Name} opens {partition} in incarnation {opened.Incarnation} from {opened.Begin} "
                 + $"by {string.Join(" ", opened.Rules.Rules.Select(rules => $"{rules.Version} from {rules.FromOffset}"))}");
-            process.Handle(new SourceOpened(opened));
+            // Like a real host, it passes on the partitions of a warm start together.
+            unannounced.Add(opened);
+            if (cluster.Bug.UsesWarm && opening.Count > 0) return;
+            var ready = unannounced.OrderBy(one => one.WarmUntil < 0).ToList();
+            unannounced.Clear();
+            foreach (var one in ready) process.Handle(new SourceOpened(one));
             return;
         }
 
@@ -154,6 +160,8 @@ internal sealed class SourceHost
         var place = SourceIncarnation.Decide(facts) switch
         {
             IncarnationDecision.Continue(var same) => same,
+            IncarnationDecision.First(_, var incarnation) when cluster.Bug.UsesWarm =>
+                (state with { Incarnation = incarnation, Next = facts.Log.High, TopicId = facts.TopicId }).WithHistory(facts.Log.Low),
             IncarnationDecision.First(_, var incarnation) => state with { Incarnation = incarnation, Next = facts.Log.Low, TopicId = facts.TopicId },
             IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) => state with
             {
@@ -174,6 +182,7 @@ internal sealed class SourceHost
                 ? SourceIncarnation.Barrier(facts, place, facts.Positions.Any(position => position.Next < facts.Log.Low) ? facts.Log.Low : null)
                 : null,
             Reader = process.Settings.ReaderOf(partition),
+            WarmUntil = place.WarmUntil,
         };
     }
 
@@ -216,7 +225,10 @@ internal sealed class SourceHost
             // Nobody is given one: what is behind it comes together with the next record.
             if (record.IsMarker) continue;
             count--;
-            var given = new LogRecord(partition, reading.Next, record.TimestampMs, record.Value, record.Key, record.Origin, HasValue: !record.IsEmpty);
+            var given = new LogRecord(partition, reading.Next, record.TimestampMs, record.Value, record.Key, record.Origin, HasValue: !record.IsEmpty)
+            {
+                IsWarm = record.IsWarm,
+            };
             foreach (var heard in cluster.Bug.OnSource(process, given)) records.Add(PooledRecords.Of(heard));
         }
 

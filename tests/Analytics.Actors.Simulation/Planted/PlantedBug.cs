@@ -77,5 +77,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The run uses the forecast workload instead of the standard workload.</summary>
     public bool UsesForecasts { get; init; }
 
+    /// <summary>The run uses the warm workload instead of the standard workload.</summary>
+    public bool UsesWarm { get; init; }
+
     public static PlantedBug None => new("none", "");
 }

@@ -33,6 +33,9 @@ internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams
         return [.. told.Select((position, index) => (position.Key, elsewhere[position.Key].Append(position.Value).Min(), ends[index]))];
     }
 
+    /// <summary>Returns how many offsets of warm history follow this position.</summary>
+    public long WarmAfter(TopicPartition partition, long next) => opener?.WarmAfter(partition, next) ?? 0;
+
     /// <summary>How many records each shard of this node has still to pass in all that it reads, as far as the logs' ends are known.</summary>
     public async Task<IReadOnlyDictionary<ShardId, long>> LagsAsync()
     {

@@ -22,7 +22,8 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// </summary>
 /// <param name="Start">The start position for a partition that has never been read.</param>
 /// <param name="OutOfRange">The policy for a shard whose offset is no longer in the log.</param>
-internal sealed record SourceTopic(string Name, StartPosition Start, StartPosition OutOfRange);
+/// <param name="WarmMs">How much history to read before the start position.</param>
+internal sealed record SourceTopic(string Name, StartPosition Start, StartPosition OutOfRange, long WarmMs = 0);
 
 /// <summary>
 /// Opens source partitions for this node's shards. It determines each partition's incarnation from the store and the brokers, and stores it before
@@ -45,6 +46,7 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     private readonly ICheckpointStore store;
     private readonly PositionLookup lookup;
+    private readonly WarmStart warmStart;
     private readonly ConfigurationVersions versions;
     private readonly LoopMailbox shards;
     private readonly NodeObserver observer;
@@ -82,6 +84,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         this.store = store;
         this.lookup = lookup;
+        warmStart = new WarmStart(lookup, observer, time);
         this.versions = versions;
         this.shards = shards;
         this.observer = observer;
@@ -108,6 +111,9 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     /// <summary>What a version of the configuration takes records apart by; it is known for every version that an opening names.</summary>
     public ShardSettings SettingsOf(long version) => known[version];
+
+    /// <summary>Returns how many offsets of warm history follow this position.</summary>
+    public long WarmAfter(TopicPartition partition, long next) => Math.Max(0, (openings.GetValueOrDefault(partition)?.WarmUntil ?? 0) - next);
 
     public void Start() => running = Task.Run(RunAsync);
 
@@ -302,18 +308,20 @@ internal sealed class SourceOpener : IAsyncDisposable
         var rules = await store.ReadRulesAsync([.. places.Select(place => place.Row.Source)], stopping.Token).ConfigureAwait(false);
         foreach (var version in rules.SelectMany(list => list.Rules).Select(one => one.Version).Distinct())
             await LoadVersionAsync(version).ConfigureAwait(false);
-        for (var index = 0; index < places.Count; index++)
+        // Shards must know of all warm history before they get live records, so the partitions with history are posted first.
+        foreach (var index in Enumerable.Range(0, places.Count).OrderBy(index => places[index].Row.WarmUntil < 0))
         {
             var (row, known, skipTo, gap) = places[index];
             var opened = new SourceOpening(row.Partition, row.Incarnation, row.Next, known.Log.Low, skipTo,
                 rules[index])
             {
                 Barrier = alignsShards ? SourceIncarnation.Barrier(known, row, skipTo) : null, Reader = settings.ReaderOf(row.Partition),
-                IsSetByOperator = row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal),
+                IsSetByOperator = row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal), WarmUntil = row.WarmUntil,
             };
             unopened.TryRemove(KeyValuePair.Create(row.Partition, ordered[row.Partition]));
             openings[row.Partition] = opened;
             observer.SourceOpened(opened, known.Row, row, known.IsGrown, gap);
+            warmStart.Report(row, known, isFirst: known.Row is not { Next: >= 0 });
             shards.Post(new SourceOpened(opened));
         }
     }
@@ -326,8 +334,9 @@ internal sealed class SourceOpener : IAsyncDisposable
                 return await KeepAsync(same with { IsSeekRequested = false }, facts).ConfigureAwait(false);
             case IncarnationDecision.First(var at, var incarnation):
                 var first = await lookup.FindAsync(row.Partition, at, facts.Log).ConfigureAwait(false);
-                return new ResumePoint(row with { Incarnation = incarnation, Next = first, TopicId = facts.TopicId, LastTimestampMs = -1, LastChecksum = 0 },
-                    facts);
+                var begun = row with { Incarnation = incarnation, Next = first, TopicId = facts.TopicId, LastTimestampMs = -1, LastChecksum = 0 };
+                var warmMs = topics.GetValueOrDefault(row.Partition.Topic)?.WarmMs ?? 0;
+                return new ResumePoint(await warmStart.AddHistoryAsync(begun, at, warmMs, facts.Log).ConfigureAwait(false), facts);
             case IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) decided:
                 if (decided.NewerThanMs is { } lastMs)
                     begin = Math.Min(begin,
@@ -345,6 +354,8 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         var least = SourceIncarnation.LowestOffset(facts, row);
         if (least >= facts.Log.Low) return new ResumePoint(row.IsStopped ? row with { GapFrom = -1, GapReason = "", GapAtMs = -1 } : row, facts);
+        // Warm history reaches back to the oldest records, so retention may overtake the reader. No live record is lost, and the policy does not apply.
+        if (facts.Log.Low <= row.WarmUntil) return new ResumePoint(row, facts, facts.Log.Low);
         // Retention goes on while an operator's order is carried out: who has read nothing since then reads what is left.
         if (row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal) && least <= row.GapTo)
             return new ResumePoint(WithGap(row, row.GapFrom, facts.Log.Low, row.GapReason), facts, facts.Log.Low, GapReason.Operator);

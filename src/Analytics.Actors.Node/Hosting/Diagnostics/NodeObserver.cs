@@ -165,6 +165,9 @@ internal sealed class NodeObserver : IDisposable
                     Metrics.BatchOutcomesLate(1);
                     logger.AnswerLate(late.Station, late.BatchId, late.Module);
                     break;
+                case WarmingFinished warmed:
+                    logger.WarmingFinished(warmed.Shard);
+                    break;
                 case OutputRolledBack output:
                     logger.OutputTakenBack(output.Origin, output.Topic, output.Shard);
                     break;
@@ -337,6 +340,8 @@ internal sealed class NodeObserver : IDisposable
             logger.SourcePositioned(partition, opened.Begin, opened.Incarnation);
         if (gap is { } reason && row.GapFrom >= 0) Gap(partition, row.GapFrom, row.GapTo, reason, row.GapReason);
     }
+
+    public void Warming(TopicPartition partition, long next, long until) => logger.Warming(partition, next, until);
 
     /// <summary>The partition is not read any more until somebody decides; told again, only the reason is kept up.</summary>
     public void PartitionStopped(TopicPartition partition, string reason)

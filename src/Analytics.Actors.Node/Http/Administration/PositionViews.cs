@@ -22,6 +22,7 @@ internal static class PositionViews
             ["position"] = position.Next,
             ["end"] = position.End,
             ["lag"] = Lag(position.Next, position.End),
+            ["warm"] = node.Progress.WarmAfter(position.Partition, position.Next),
             ["last_record"] = node.Observer.Sources.Read(position.Partition).LastRecordMs,
             ["records_per_second"] = Math.Round(node.Observer.Sources.Read(position.Partition).PerSecond, 1),
             ["incarnation"] = rows.GetValueOrDefault(position.Partition)?.Incarnation ?? 0,

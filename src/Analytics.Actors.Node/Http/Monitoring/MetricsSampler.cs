@@ -75,6 +75,7 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
     private async Task SampleLagsAsync(CancellationToken ending)
     {
         var positions = await node.Progress.SourcesAsync().WaitAsync(ending).ConfigureAwait(false);
+        metrics.WarmRecords(positions.Sum(position => node.Progress.WarmAfter(position.Partition, position.Next)));
         HashSet<TopicPartition> now = [];
         foreach (var (partition, next, end) in positions)
         {

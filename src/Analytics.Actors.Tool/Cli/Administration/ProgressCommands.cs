@@ -92,6 +92,7 @@ internal sealed class ProgressCommands(CliContext desk)
                 Text(source!["topic"]), Text(source["partition"]), Text(source["node"]), Text(source["position"]), Text(source["end"]), Count(source["lag"]),
                 Time(source["last_record"]), AgeOf(source["last_record"], look.Now), Count(source["records_per_second"]),
                 source["stopped"] is { } stopped ? $"STOPPED: {stopped}"
+                    : Number(source["warm"]) > 0 ? $"warming: {Count(source["warm"])} records left"
                     : source["gap"] is { } gap ? $"gap at {Time(gap["at"])}: {gap["reason"]}" : Stale(source),
             ])), cancellation));
         HelpWithExamples.AddTo(command, """
@@ -100,6 +101,7 @@ internal sealed class ProgressCommands(CliContext desk)
               analytics sources --json | jq 'map(.lag // 0) | add'
 
             The "last record" column is the timestamp of the newest record that the node has read since it started. Use "positions show" to see gaps.
+            While a partition is warming, the live records of all topics that feed the same modules wait.
             """);
         return command;
     }

@@ -1,0 +1,49 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Diagnostics;
+using TopicPartition = Analytics.Actors.Core.TopicPartition;
+
+namespace Analytics.Actors.Node.Hosting.Consuming;
+
+/// <summary>Finds the warm history of a source partition that is read for the first time, and reports it in the log.</summary>
+internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, TimeProvider time)
+{
+    /// <summary>Moves the start of a new row back by the topic's <c>warm</c> duration. The original start becomes the end of the history.</summary>
+    public async Task<PartitionRow> AddHistoryAsync(PartitionRow row, StartPosition start, long warmMs, LogRange log)
+    {
+        if (warmMs == 0 || start.Kind == StartKind.Earliest || row.Next <= log.Low) return row;
+        var startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        if (start.Kind == StartKind.Timestamp) startMs = Math.Min(startMs, start.TimestampMs);
+        if (start.Kind == StartKind.Group)
+        {
+            // The offset of a group may be at a transaction marker or at a compacted record. The record before it then gives the time.
+            var (first, previous) = (await ReadAsync(row.Partition, row.Next).ConfigureAwait(false), default(PartitionLogInfo));
+            if (row.Next > first.Log.High) return row;
+            if (first.Found is null && row.Next < first.Log.High) previous = await ReadAsync(row.Partition, row.Next - 1).ConfigureAwait(false);
+            if ((first.Found ?? previous?.Found) is { TimestampMs: > 0 } found) startMs = Math.Min(startMs, found.TimestampMs);
+        }
+
+        var from = new StartPosition(StartKind.Timestamp, Math.Max(0, startMs - warmMs));
+        return row.WithHistory(await lookup.FindAsync(row.Partition, from, log).ConfigureAwait(false));
+    }
+
+    /// <summary>Logs the history that remains in an opened partition, and warns if retention has shortened it.</summary>
+    public void Report(PartitionRow row, IncarnationFacts facts, bool isFirst)
+    {
+        var next = SourceIncarnation.LowestOffset(facts, row);
+        if (next >= row.WarmUntil) return;
+        var (partition, low) = (row.Partition, facts.Log.Low);
+        if (next < low)
+            observer.Warn($"Retention removed offsets {next} to {low - 1} of {partition} before they were read as warm history. Windows lack that data.");
+        else if (isFirst && next == low && low > 0)
+            observer.Warn($"The warm history of {partition} may be shorter than \"warm\", because retention has removed the records before offset {low}.");
+        if (low < row.WarmUntil) observer.Warming(partition, Math.Max(next, low), row.WarmUntil);
+    }
+
+    private async Task<PartitionLogInfo> ReadAsync(TopicPartition partition, long offset) =>
+        (await lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [partition] = offset }).ConfigureAwait(false)).GetValueOrDefault(partition)
+        ?? throw new BrokerUnavailableException($"Cannot read offset {offset} of {partition} to find the start of its warm history.");
+}

@@ -1,0 +1,58 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Sources;
+using Google.Protobuf;
+using static Analytics.Actors.Simulation.PlantedBugs;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Planted bugs that break the invariants of warm records. They run with the warm workload.</summary>
+internal static class WarmBugs
+{
+    private const string NoCall = "warm: a warm record calls no module";
+
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesWarm = true }))];
+
+    private static IEnumerable<Func<PlantedBug>> Bugs =>
+    [
+        () => new("warm-header-ignored", NoCall) { OnSource = (_, record) => [record with { IsWarm = false }] },
+        InOpening("warm-boundary-ignored", NoCall, (_, opening) => opening with { WarmUntil = -1 }),
+        InOpening("warm-boundary-not-stored", "warm: every record from the boundary on is called",
+            (process, opening) => opening with { WarmUntil = process.Cluster.Log.End(opening.Partition) }),
+        InOpening("warm-history-skipped", "warm: the windows hold the history",
+            (_, opening) => opening with { Begin = Math.Max(opening.Begin, opening.WarmUntil) }),
+        () => InOpening("live-before-history", "warm: live records wait for the history", (_, opening) => opening with { WarmUntil = -1 })() with
+        {
+            OnSource = (process, record) => [record with
+            {
+                IsWarm = record.IsWarm || record.Offset < process.Cluster.Store.Sources([]).Single(row => row.Partition == record.Partition).WarmUntil,
+            }],
+        },
+        () => new("warm-flag-not-forwarded", NoCall) { OnMessage = (_, message) => [message is MessageArrived arrived ? WithoutFlag(arrived) : message] },
+        InWindows("warm-second-not-stored", state => state.Seconds?.Open?.Warm = false),
+        InWindows("warm-span-not-stored", state => state.Spans?.Spans.ToList().ForEach(span => span.Warm = false)),
+        InWindows("warm-samples-not-stored", state => state.Sampled?.Warm = false),
+        InRows("suspended-intervals-not-stored", NoCall, EntityKind.Station, row => row.Edit(StationState.Parser, state => state.Intervals.Clear())),
+    ];
+
+    private static Func<PlantedBug> InOpening(string name, string breaks, Func<SimulatedProcess, SourceOpening, SourceOpening> change) => () =>
+        new(name, breaks) { OnMessage = (process, message) => [message is SourceOpened opened ? new SourceOpened(change(process, opened.Opening)) : message] };
+
+    // Only the first row of a window is a WindowState.
+    private static Func<PlantedBug> InWindows(string name, Action<WindowState> change) =>
+        InRows(name, NoCall, EntityKind.Window, row => row.Key[^2] == '#' ? row : row.Edit(WindowState.Parser, change));
+
+    private static MessageArrived WithoutFlag(MessageArrived arrived)
+    {
+        var changed = arrived.Message.Clone();
+        foreach (var told in changed.Told.Where(told => told.Lane.StartsWith(MessageChannel.Events, StringComparison.Ordinal)))
+        {
+            var envelope = PartsEnvelope.Parser.ParseFrom(told.Value);
+            foreach (var record in envelope.Records) record.Warm = false;
+            told.Value = envelope.ToByteString();
+        }
+
+        return new MessageArrived(changed);
+    }
+}
