@@ -48,7 +48,8 @@ internal sealed class RecomputeCommand
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics recompute --module load_prediction --since 3d --out results.jsonl
-              analytics recompute --module load_prediction --since 2025-11-04 --until 2025-11-05 --station 4403001 --publish
+              analytics recompute --module load_prediction --since 2025-11-04 \
+                --until 2025-11-05 --station 4403001 --publish
 
             The command reads the source topics from Kafka and runs the code on this machine. It does not change the state of any node.
             Published uploads have their original batch_id, a higher revision and "recomputed": true. Dependent modules ignore them.
@@ -199,10 +200,10 @@ internal sealed class RecomputeCommand
         }
 
         var intent = $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn.";
-        await output.WriteLineAsync(intent).ConfigureAwait(false);
+        await output.WriteAsync($"{intent}\n{(parse.GetValue(yes) ? "" : "Continue? [y/N] ")}").ConfigureAwait(false);
+        await output.FlushAsync(cancellation).ConfigureAwait(false);
         if (!parse.GetValue(yes))
         {
-            await output.WriteAsync("Continue? [y/N] ").ConfigureAwait(false);
             var answer = await Task.Run(Console.In.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
             if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
         }
