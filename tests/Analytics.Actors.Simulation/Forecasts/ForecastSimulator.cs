@@ -64,10 +64,10 @@ internal static class ForecastSimulator
         var world = cluster.World;
         for (var limitMs = world.NowMs + Simulator.HealingLimitMs; world.NowMs < limitMs; world.Run(world.NowMs + 250))
         {
-            var shards = cluster.Alive.SelectMany(process => process.Core.Running).ToList();
+            // A previous owner that has nothing to commit may never learn that it was fenced.
+            var shards = cluster.Alive.SelectMany(process => process.Core.Running).Where(shard => shard.Epoch == cluster.Store.EpochOf(shard.Id)).ToList();
             if (shards.Count == cluster.Settings.ShardCount && !cluster.PendingWork.Any()
-                && shards.TrueForAll(shard => shard.Epoch == cluster.Store.EpochOf(shard.Id)
-                    && shard is { IsDirty: false, IsCommitting: false, IsScanned: true }))
+                && shards.TrueForAll(shard => shard is { IsDirty: false, IsCommitting: false, IsScanned: true }))
                 return shards;
         }
 
