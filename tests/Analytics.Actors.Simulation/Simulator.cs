@@ -84,7 +84,10 @@ internal static class Simulator
         }
 
         return new SimulationResult(seed, verdict, cluster.Checkers.Findings, world.TraceHash, cluster.Scenario, faults, cluster.Checkers, world.History,
-            world.NowMs - World.StartMs) { UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts, UsesWarm = cluster.Bug.UsesWarm };
+            world.NowMs - World.StartMs)
+        {
+            UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts, UsesWarm = cluster.Bug.UsesWarm,
+        };
     }
 
     internal static readonly Dictionary<string, int> PartitionCounts = new() { [Workload.FirstOutput] = 2, [Workload.SecondOutput] = 1,

@@ -30,18 +30,17 @@ internal static class WarmBugs
             }],
         },
         () => new("warm-flag-not-forwarded", NoCall) { OnMessage = (_, message) => [message is MessageArrived arrived ? WithoutFlag(arrived) : message] },
-        InWindows("warm-second-not-stored", state => state.Seconds?.Open?.Warm = false),
-        InWindows("warm-span-not-stored", state => state.Spans?.Spans.ToList().ForEach(span => span.Warm = false)),
-        InWindows("warm-samples-not-stored", state => state.Sampled?.Warm = false),
+        InWindows("warm-second-not-stored", WarmWorkload.Orders, state => state.Seconds?.Open?.Warm = false),
+        InWindows("warm-span-not-stored", "@spans", state => state.Spans?.Spans.ToList().ForEach(span => span.Warm = false)),
+        InWindows("warm-samples-not-stored", WarmWorkload.Samples, state => state.Sampled?.Warm = false),
         InRows("suspended-intervals-not-stored", NoCall, EntityKind.Station, row => row.Edit(StationState.Parser, state => state.Intervals.Clear())),
     ];
 
     private static Func<PlantedBug> InOpening(string name, string breaks, Func<SimulatedProcess, SourceOpening, SourceOpening> change) => () =>
         new(name, breaks) { OnMessage = (process, message) => [message is SourceOpened opened ? new SourceOpened(change(process, opened.Opening)) : message] };
 
-    // Only the first row of a window is a WindowState.
-    private static Func<PlantedBug> InWindows(string name, Action<WindowState> change) =>
-        InRows(name, NoCall, EntityKind.Window, row => row.Key[^2] == '#' ? row : row.Edit(WindowState.Parser, change));
+    private static Func<PlantedBug> InWindows(string name, string window, Action<WindowState> change) =>
+        InRows(name, NoCall, EntityKind.Window, row => row.Key.EndsWith(window, StringComparison.Ordinal) ? row.Edit(WindowState.Parser, change) : row);
 
     private static MessageArrived WithoutFlag(MessageArrived arrived)
     {
