@@ -21,14 +21,14 @@ public partial class LogEventTests
         1=BatchOpened 2=BatchAnswer 3=BatchTimedOut 4=GlobalCached 5=GlobalApplied 6=RecordsFetched 7=CallFailed 8=DeadLetter 9=RecordMissing
         10=AnswerLate 11=ShardReleased 12=SourcePositioned 13=PartitionStopped 14=Gap 15=LoopFailed 16=NewPartition 20=BatchRevised 21=BatchForgotten
         22=OutputTakenBack 24=DeadLetterClosed 25=StationSteered 26=RecordMisplaced 30=ConfigurationTakenOver 31=ConfigurationApplied 32=ShardTakenOver
-        33=ShardFenced 34=EntriesNoticed 40=ModuleLoaded 41=ModuleOutput 42=ModuleRaised 43=RecordStoppedNode 50=MemoryReturned 100=NodeStarted
+        33=ShardFenced 34=EntriesNoticed 40=ModuleLoaded 41=ModuleOutput 42=ModuleRaised 43=RecordStoppedNode 50=MemoryReturned
+        60=Warming 61=WarmingFinished 100=NodeStarted
         101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent
         200=DeadLettersOrdered 201=TopicFound 300=ModuleWithoutCode 301=ModuleReloaded 302=ModuleNotDeclared 400=EffectiveConfiguration
         401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
         501=JoinWaitsForStore 502=MemberRemoved 503=MembershipFailed 504=NodeWithoutStore 505=NodeDown 506=NodeDismissed 507=NodeVanished
         508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored 600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
         603=AccessRefused 604=JwtKeysUnavailable 605=PeerRefused 606=Steered 607=RequestFailed 700=KafkaClientMessage 701=AkkaMessage
-        60=Warming 61=WarmingFinished
         """;
 
     // Each template of these events is a method of its own, with the same id and name.
