@@ -13,6 +13,7 @@ using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Models;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.RecordFiles;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -23,9 +24,9 @@ internal sealed class TryCommand
     private static readonly TimeSpan LoadLimit = WorkerGroup.StartLimit + TimeSpan.FromSeconds(5);
 
     private readonly Argument<string> name = new("NAME") { Description = "Module name in the pipeline file." };
-    private readonly Option<string?> records = new("--records")
+    private readonly Option<string[]> records = new("--records")
     {
-        Description = "File of records, as written by \"analytics records\" or in another format that \"trace\" reads. Use - for standard input. "
+        Description = $"File of records. {TableOptions.RecordsHelp} "
             + "The module receives the input of the last call that the records trigger.",
         HelpName = "FILE",
     };
@@ -66,6 +67,7 @@ internal sealed class TryCommand
         {
             name, records, encoding, topic, station, at, watch, pipeline, config, set,
         };
+        TableOptions.AddTo(command);
         look = new ApiView(desk, command, isWatched: false);
         kafka = new KafkaTarget.Options(command);
     }
@@ -74,7 +76,7 @@ internal sealed class TryCommand
     {
         command.SetAction((parse, cancellation) =>
         {
-            if (parse.GetValue(records) is null && parse.GetValue(station) is null)
+            if (parse.GetValue(records) is not [_, ..] && parse.GetValue(station) is null)
                 throw new BadArgumentsException("\"modules try\" requires --records FILE or --station ID.");
             if (parse.GetValue(at) is not null && parse.GetValue(station) is null)
                 throw new BadArgumentsException("--at requires --station ID, because a batch has one call per station.");
@@ -105,7 +107,8 @@ internal sealed class TryCommand
         var options = Read(parse);
         var text = ConfigurationFile.ReadJson(options.Pipeline, new ConfigurationProblems(options.Pipeline));
         var lookupFiles = LookupFiles.PathsIn(text ?? "", options.Pipeline);
-        var saved = new FilePoller(options.Code.Folders, [options.Pipeline, parse.GetValue(config), parse.GetValue(records), .. lookupFiles]);
+        var recordFiles = (parse.GetValue(records) ?? []).Select(entry => RecordInput.Split(entry).Path);
+        var saved = new FilePoller(options.Code.Folders, [options.Pipeline, parse.GetValue(config), .. recordFiles, .. lookupFiles]);
         var error = parse.InvocationConfiguration.Error;
         return ApiView.UntilStoppedAsync(async () =>
         {
@@ -134,7 +137,7 @@ internal sealed class TryCommand
     private async Task<int> OnceAsync(ParseResult parse, NodeOptions options, CancellationToken cancellation)
     {
         var wanted = parse.GetValue(name)!;
-        var isRecorded = parse.GetValue(records) is not null;
+        var isRecorded = parse.GetValue(records) is [_, ..];
         var error = parse.InvocationConfiguration.Error;
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
@@ -195,7 +198,7 @@ internal sealed class TryCommand
 
         async Task RebuildAsync()
         {
-            var history = log is null ? recorded ??= OpenFile(parse, configured, options.Code)
+            var history = log is null ? recorded ??= OpenFiles(parse, configured, options.Code, cancellation)
                 : await log.OpenAsync(configured, batch!.TimeMs, null, stateful, cancellation).ConfigureAwait(false);
             var fromMs = batch?.TimeMs ?? long.MinValue;
             var calls = new PastCalls(configured, modules.ByName, stateful, selected, cancellation) { FromMs = fromMs };
@@ -232,11 +235,12 @@ internal sealed class TryCommand
         };
     }
 
-    private RecordHistory OpenFile(ParseResult parse, PipelineConfiguration configured, CodeOptions code)
+    private RecordHistory OpenFiles(ParseResult parse, PipelineConfiguration configured, CodeOptions code, CancellationToken cancellation)
     {
-        var file = parse.GetValue(records)!;
-        var history = piped ?? FileHistory.Open(configured, code, file, parse.GetValue(encoding), parse.GetValue(topic));
-        if (file == "-") piped = history;
+        var files = parse.GetValue(records)!;
+        var history = piped
+            ?? FileHistory.Open(configured, code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
+        if (files.Any(entry => RecordInput.Split(entry).Path == "-")) piped = history;
         return history with { Pipeline = configured };
     }
 

@@ -7,10 +7,6 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <summary>Reads the files of <c>--records</c>.</summary>
 internal static class FileHistory
 {
-    /// <param name="topic">The topic of records that name none. If null, the topic is inferred from the pipeline.</param>
-    public static RecordHistory Open(PipelineConfiguration pipeline, CodeOptions code, string file, string? encoding, string? topic) =>
-        Open(pipeline, code, [file], new FileSettings { Encoding = encoding, Topic = topic });
-
     /// <summary>Reads and validates the files. The operating system removes their temporary copies when the history is collected or the process ends.</summary>
     /// <param name="files">Each entry is <c>FILE</c> or <c>TOPIC=FILE</c>.</param>
     public static RecordHistory Open(PipelineConfiguration pipeline, CodeOptions code, IReadOnlyList<string> files, FileSettings settings)
