@@ -32,10 +32,10 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
         if (cell.Length == 0) return;
         if (cell[0] == '[' && (type == CellType.Json || Nested(cell) is not null)) HasLists = true;
         else if (field.Kind == FieldKind.Time) NoteInvalid(!Times.Observe(cell, line), cell, line);
+        else if (field.Kind == FieldKind.Id && CsvText.IsRounded(cell))
+            throw Error(line, $"the id {cell} has been rounded, as spreadsheets do with long numbers. Format the column as text, and enter the ids again.");
         else if (type == CellType.Json) return;
         else if (field.Kind == FieldKind.Number) NoteInvalid(!Numbers.Observe(cell, line), cell, line);
-        else if (field.Kind == FieldKind.Id && CsvText.IsRounded(cell))
-            throw Error(line, $"a spreadsheet has rounded the id {cell}. Format the column as text, and enter the ids again.");
         else if (field.Kind == FieldKind.Inferred && (mayBeNumbers || mayBeTimes || mayBeBooleans) && !IsPlaceholder(cell))
         {
             mayBeNumbers = mayBeNumbers && type == CellType.Unknown && !NumberColumn.IsCode(cell) && Numbers.Observe(cell, line);

@@ -72,7 +72,7 @@ public sealed class TableTests : IDisposable
     [InlineData("stationId;at;kw\n1;2024-01-01;7\n1;2024-01-02;1.234", "t.csv:3: column kw: the number \"1.234\" can mean 1.234 or 1234")]
     [InlineData("stationId,at,kw\n1,2024-01-01,1,5", "t.csv:2: the row has 4 values, but the header in line 1 has 3")]
     [InlineData("stationId,at,kw\n1,2024-01-01,\"1\n2,2024-01-01,1\n", "t.csv:2: the row has a quote that is never closed")]
-    [InlineData("stationId,at,kw\n4.40305E+15,2024-01-01,1", "a spreadsheet has rounded the id 4.40305E+15")]
+    [InlineData("stationId,at,kw\n4.40305E+15,2024-01-01,1", "the id 4.40305E+15 has been rounded")]
     [InlineData("stationId,at,kw,kw\n1,2024-01-01,1,2", "both set the field kw")]
     [InlineData("stationId,when,kw\n1,2024-01-01,1", "needs a column for the event time. Name that column at.")]
     [InlineData("stationId,at,power\n1,2024-01-01,1", "one of the topic's series: guns.gunKw, kw")]
@@ -154,6 +154,26 @@ public sealed class TableTests : IDisposable
         run = await CommandRun.RunAsync("trace", "--records", table, "--pipeline", allowing);
         run.Error.ShouldContain("Dead letters: 2");
         run.Output.ShouldContain("\"event\":\"call\",\"module\":\"m\",\"station\":\"0\"");
+    }
+
+    [Fact]
+    public async Task Modules_try_and_export_take_several_tables_and_the_table_options()
+    {
+        var pipeline = Write("p.json", Pipeline.Replace("\"m\": { ", "\"m\": { \"code\": \"python:tried:run\", ", StringComparison.Ordinal));
+        folder.CreateSubdirectory("modules");
+        Write("modules/tried.py", "def run(station_id, module_input):\n    return {'sum': module_input['gunNum'] + module_input['kw'][-1]}\n");
+        string[] input =
+        [
+            "--records", Write("wide.csv", "time;A\n01/02/2024;1,5"), "--records", $"PARAM={Write("param.csv", "stationId,gunNum\nA,4")}",
+            "--wide", "kw", "--date-order", "day-first", "--pipeline", pipeline,
+        ];
+        var tried = await CommandRun.RunAsync(["modules", "try", "m", "--json", .. input]);
+        tried.Code.ShouldBe(0, tried.Error);
+        ((double)JsonNode.Parse(tried.Output)!["result"]!["sum"]!).ShouldBe(5.5);
+        var examples = Path.Combine(folder.FullName, "examples.jsonl");
+        var exported = await CommandRun.RunAsync(["export", "--module", "m", "--out", examples, .. input]);
+        exported.Code.ShouldBe(0, exported.Error);
+        File.ReadAllLines(examples)[^1].ShouldContain("2024-02-01 00:00:00");
     }
 
     [Fact]
