@@ -20,7 +20,8 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
     /// <summary>Returns the Kafka topics whose end offsets the host must report, because their windows close when a station is idle.</summary>
     public static IEnumerable<string> WatchedTopics(PipelineConfiguration pipeline) =>
         pipeline.Spans.Keys.Select(name => pipeline.Topics[PipelineRules.ParseSpanName(name).Topic])
-            .Concat(pipeline.Topics.Values.Where(topic => topic.Grid is { IsSampled: true })).Select(topic => topic.SourceName).Distinct(StringComparer.Ordinal);
+            .Concat(pipeline.Topics.Values.Where(topic => topic.Grid is { IsSampled: true }))
+            .Select(topic => topic.SourceName).Distinct(StringComparer.Ordinal);
 
     /// <summary>Records the log end offsets that were requested from the brokers at <paramref name="requestedMs"/>.</summary>
     public void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs)

@@ -53,7 +53,7 @@ internal sealed class ResultsCommand
             Examples:
               analytics results load_prediction
               analytics results load_prediction --station 4403001 --follow
-              analytics results load_prediction --station 4403001 --since 2025-11-04 --until 2025-11-05
+              analytics results load_prediction --since 2025-11-04 --until 2025-11-05
               analytics results load_prediction --json | jq 'select(.outcome == "failed")'
 
             Each batch is shown with its id, its number of results, and its failed or missing stations. With --follow, results are in chronological order.
