@@ -24,8 +24,10 @@ internal sealed class ForecastLedger
     public ForecastLedger(ForecastConfiguration forecast, byte[]? saved = null)
     {
         this.forecast = forecast;
-        state = saved is not null && ForecastLedgerState.Parser.ParseFrom(saved) is var stored && stored.Declaration == forecast.Hash
-            ? stored : new ForecastLedgerState { Declaration = forecast.Hash };
+        var stored = saved is null ? null : ForecastLedgerState.Parser.ParseFrom(saved);
+        state = stored?.Declaration == forecast.Hash ? stored : new ForecastLedgerState { Declaration = forecast.Hash };
+        // The row of another declaration must be replaced or deleted. Otherwise it would outlive the station.
+        IsDirty = stored is not null && !ReferenceEquals(stored, state);
         (Totals, state.Totals) = (state.Totals is { } totals ? VersionScores.From(totals) : null, null);
     }
 

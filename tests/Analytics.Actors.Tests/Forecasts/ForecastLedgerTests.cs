@@ -91,6 +91,19 @@ public class ForecastLedgerTests(ITestOutputHelper output)
         Totals(node)!.Scores.All.Count.ShouldBe(1);
     }
 
+    [Fact]
+    public void The_stored_ledger_of_another_declaration_is_deleted()
+    {
+        var forecast = PipelineFiles.Valid(Build(horizon: 1, window: 2)).Modules["m"].Forecast!;
+        var saved = Google.Protobuf.MessageExtensions.ToByteArray(
+            new Analytics.Actors.Core.Protocol.ForecastLedgerState { Declaration = forecast.Hash, Newest = 5 });
+        new ForecastLedger(forecast, saved).IsDirty.ShouldBeFalse();
+
+        var changed = new ForecastLedger(PipelineFiles.Valid(Build(horizon: 2, window: 2)).Modules["m"].Forecast!, saved);
+        changed.IsDirty.ShouldBeTrue();
+        changed.Save().ShouldBeNull();
+    }
+
     [Theory]
     [InlineData("""{"next":[null]}""")]
     [InlineData("""{"next":["12"]}""")]
