@@ -35,7 +35,7 @@ class LoadedModule:
 def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     """Load the module that the message DEFINE describes. Raises whatever the module's code raises."""
     files = DataFiles(definition["files"])
-    sources = Sources(folder, definition["sources"])
+    sources = Sources(folder, definition["place"], definition["sources"])
     sources.install()
     module = importlib.import_module(definition["place"])
     function = _find(module, definition["place"], definition["name"])

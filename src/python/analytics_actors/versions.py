@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import ast
 import base64
+import contextlib
+import glob
 import hashlib
 import os
 import sys
@@ -23,11 +25,14 @@ class Sources:
     The node passes the sources of a module's first process to its later processes. They run the same code, even if the files have changed since.
     """
 
-    def __init__(self, folder: str, pinned: Optional[Mapping[str, str]]) -> None:
+    def __init__(self, folder: str, place: str, pinned: Optional[Mapping[str, str]]) -> None:
         self._folder = os.path.join(folder, "")
         # A virtual environment or this package may be inside the module folder.
         foreign = (sys.prefix, sys.base_prefix, os.path.dirname(os.path.abspath(__file__)))
         self._foreign = tuple(os.path.join(path, "") for path in foreign if path.startswith(self._folder))
+        # Compiling a library from its sources at every start is slow. The module's own package counts as code, even if pip has installed it.
+        own = place.partition(".")[0]
+        self._libraries = _installed_names(folder) - {own, f"{own}.py"}
         self._is_pinned = pinned is not None
         self.texts: Dict[str, bytes] = {name: base64.b64decode(text) for name, text in (pinned or {}).items()}
 
@@ -79,7 +84,8 @@ class Sources:
         if not file.startswith(self._folder) or file.startswith(self._foreign):
             return None
         name = file[len(self._folder):]
-        return name if LIBRARY_FOLDERS.isdisjoint(name.split(os.sep)) else None
+        parts = name.split(os.sep)
+        return name if LIBRARY_FOLDERS.isdisjoint(parts) and parts[0] not in self._libraries else None
 
 
 class _MemoryLoader(SourceFileLoader):
@@ -126,6 +132,15 @@ def _hash_file(path: str) -> str:
         while chunk := file.read(CHUNK_BYTES):
             digest.update(chunk)
     return digest.hexdigest()
+
+
+def _installed_names(folder: str) -> Set[str]:
+    """Return the files and folders that ``pip install --target`` has put directly into a folder."""
+    names: Set[str] = set()
+    for record in glob.glob(os.path.join(glob.escape(folder), "*.dist-info", "RECORD")):
+        with contextlib.suppress(OSError), open(record, encoding="utf-8", errors="replace") as lines:
+            names.update(line.partition(",")[0].partition("/")[0] for line in lines)
+    return names
 
 
 def _files_of(stem: str) -> Tuple[str, str]:

@@ -25,6 +25,23 @@ public sealed class ModuleVersionTests
         """;
 
     [Fact]
+    public async Task A_library_that_pip_installed_in_the_module_folder_is_not_part_of_the_version()
+    {
+        await using var folder = new ModuleFolder().Write("vendored/__init__.py", "n = 1")
+            .Write("m.py", "import vendored\ndef f(station_id, module_input): return {'loader': type(vendored.__loader__).__name__}")
+            .Write("vendored-1.0.dist-info/RECORD", "vendored/__init__.py,,\nm.py,,\n");
+        var first = await folder.CallAsync();
+        ModuleFolder.Text(first.Json).ShouldBe("""{"loader":"SourceFileLoader"}""");
+
+        (await folder.Write("vendored/__init__.py", "n = 22").Loader.ReloadAsync("m")).ShouldBeNull();
+        (await folder.CallAsync()).Version.ShouldBe(first.Version);
+        (await folder.Write("m.py", "def f(station_id, module_input): return {'n': 1}").Loader.ReloadAsync("m")).ShouldBeNull();
+        var own = (await folder.CallAsync()).Version;
+        (await folder.Write("m.py", "def f(station_id, module_input): return {'n': 22}").Loader.ReloadAsync("m")).ShouldBeNull();
+        (await folder.CallAsync()).Version.ShouldNotBe(own);
+    }
+
+    [Fact]
     public async Task The_version_ignores_paths_key_order_and_unrelated_files()
     {
         await using ModuleFolder one = Sample().Use(Keys), other = Sample().Write("unrelated.py", "V = 1");
