@@ -46,8 +46,8 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
 
     public async Task<PendingCallStats> PendingCallsAsync() => host.Running is { } running ? await running.PendingCallsAsync().ConfigureAwait(false) : default;
 
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckCodeAsync(string pipelineText) =>
-        Options.Roles.Shard ? await Modules.CheckAsync(pipelineText).ConfigureAwait(false) : [];
+    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckCodeAsync(string pipelineText, bool prepares = false) =>
+        Options.Roles.Shard ? await Modules.CheckAsync(pipelineText, prepares).ConfigureAwait(false) : [];
 
     public async Task<string?> ReloadModuleAsync(string module, string by) =>
         Pool is { } pool ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : Options.Roles.Shard ? "the node is starting" : null;

@@ -20,6 +20,7 @@ internal sealed class ModuleLoader(
 {
     private readonly Lock gate = new();
     private readonly List<PythonModule> retired = [];
+    private readonly Dictionary<string, PreparedModule> prepared = new(StringComparer.Ordinal);
     private Dictionary<string, (ModuleConfiguration Made, IModule Module)> modules = new(StringComparer.Ordinal);
     private IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> codeTables = new Dictionary<string, IReadOnlyDictionary<string, string>>();
 
@@ -41,8 +42,9 @@ internal sealed class ModuleLoader(
             foreach (var module in WithCode(pipeline))
             {
                 var stays = earlier.Remove(module.Name, out var old) && old.Module is not MissingModule && IsSame(old.Made, module);
-                modules[module.Name] = (module, stays ? old.Module : Begin(module));
-                if (!stays) Retire(old.Module);
+                var ready = TakePrepared(module);
+                modules[module.Name] = (module, stays ? old.Module : Begin(module, ready));
+                Retire(stays ? ready?.Module : old.Module);
             }
 
             foreach (var (_, gone) in earlier.Values) Retire(gone);
@@ -51,12 +53,15 @@ internal sealed class ModuleLoader(
     }
 
     /// <summary>Looks whether the modules of a pipeline can be loaded here: finds their code, and loads it.</summary>
+    /// <param name="prepares">True if the pipeline is about to be applied. <see cref="Use"/> then runs the instances that have passed this check.</param>
     /// <returns>Module, and why it cannot be loaded.</returns>
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline)
+    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false)
     {
+        if (prepares) DiscardPrepared(_ => true);
         var problems = await Task.WhenAll(
-            WithCode(pipeline).Select(async module => (module.Name, Problem: await CheckAsync(module, pipeline.CodeTables).ConfigureAwait(false))))
+            WithCode(pipeline).Select(async module => (module.Name, Problem: await CheckAsync(module, pipeline.CodeTables, prepares).ConfigureAwait(false))))
             .ConfigureAwait(false);
+        if (prepares && problems.Any(found => found.Problem is not null)) DiscardPrepared(_ => true);
         return [.. problems.Where(found => found.Problem is not null).Select(found => (found.Name, found.Problem!))];
     }
 
@@ -105,6 +110,7 @@ internal sealed class ModuleLoader(
 
     public async ValueTask DisposeAsync()
     {
+        DiscardPrepared(_ => true);
         List<PythonModule> all;
         lock (gate)
         {
@@ -127,7 +133,7 @@ internal sealed class ModuleLoader(
     private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other) =>
         (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files);
 
-    private async Task<string?> CheckAsync(ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables)
+    private async Task<string?> CheckAsync(ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool prepares)
     {
         bool isRunning;
         lock (gate)
@@ -145,8 +151,13 @@ internal sealed class ModuleLoader(
                 return null;
             }
 
-            if (await CreateAsync(module, tables, _ => { }).ConfigureAwait(false) is not PythonModule python) return null;
-            await using (python.ConfigureAwait(false)) return await python.Workers.LoadAsync().ConfigureAwait(false);
+            var candidate = new PreparedModule(module, tables, warn);
+            candidate.Module = await CreateAsync(module, tables, candidate.Warn).ConfigureAwait(false);
+            var python = candidate.Module as PythonModule;
+            var problem = python is null ? null : await python.Workers.LoadAsync().ConfigureAwait(false);
+            if (prepares && problem is null) Keep(candidate);
+            else if (python is not null) await python.DisposeAsync().ConfigureAwait(false);
+            return problem;
         }
         catch (ModuleLoadException wrong)
         {
@@ -154,11 +165,42 @@ internal sealed class ModuleLoader(
         }
     }
 
-    private IModule Begin(ModuleConfiguration module)
+    private void Keep(PreparedModule candidate)
+    {
+        lock (gate)
+        {
+            DiscardPrepared(other => other.Declared.Name == candidate.Declared.Name);
+            prepared[candidate.Declared.Name] = candidate;
+            candidate.Expiry = time.CreateTimer(_ => DiscardPrepared(other => other == candidate), null, PreparedModule.Lifetime, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private PreparedModule? TakePrepared(ModuleConfiguration module)
+    {
+        if (!prepared.TryGetValue(module.Name, out var found) || !IsSame(found.Declared, module) || !IsSame(found.Tables, codeTables)) return null;
+        prepared.Remove(module.Name);
+        found.Expiry?.Dispose();
+        return found;
+    }
+
+    private void DiscardPrepared(Func<PreparedModule, bool> matches)
+    {
+        lock (gate)
+        {
+            foreach (var unused in prepared.Values.Where(matches).ToList())
+            {
+                prepared.Remove(unused.Declared.Name);
+                unused.Expiry?.Dispose();
+                Retire(unused.Module);
+            }
+        }
+    }
+
+    private IModule Begin(ModuleConfiguration module, PreparedModule? ready)
     {
         try
         {
-            var made = CreateAsync(module, codeTables, warn).GetAwaiter().GetResult();
+            var made = ready?.Start() ?? CreateAsync(module, codeTables, warn).GetAwaiter().GetResult();
             if (made is VersionedModule loaded) logger.ModuleAssemblyLoaded(module.Name, loaded.Version);
             if (made is PythonModule python) _ = python.Workers.LoadAsync();
             return made;

@@ -1,3 +1,4 @@
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tests.Hosting;
 using static Analytics.Actors.Tests.Workers.ModuleFolder;
@@ -9,6 +10,8 @@ namespace Analytics.Actors.Tests.Workers;
 public sealed class LoadHookTests
 {
     private const string Function = "\nseen = []\ndef f(station_id, module_input): return {'seen': seen}\n";
+    private const string ReadsModel = "def load(settings): seen.append(int(open(__file__[:-4] + 'model.txt').read()))" + Function;
+    private const string NewSettings = "\"settings\": { \"n\": 7 }";
 
     [Theory]
     [InlineData("def load(settings): seen.append(settings['n'])", "\"settings\": { \"n\": 7 }", "[7]")]
@@ -56,6 +59,32 @@ public sealed class LoadHookTests
         (await folder.CheckAsync("\"files\": [\"m.py\"]")).ShouldNotBeNull().ShouldContain(cause);
         (await folder.CallAsync()).Version.ShouldBe(before.Version);
         folder.Module.ShouldBeOfType<PythonModule>().Workers.Status.Failure.ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task An_apply_runs_the_process_that_passed_its_check()
+    {
+        await using var folder = new ModuleFolder(ReadsModel).Write("model.txt", "1");
+        await folder.CallAsync();
+        folder.Write("model.txt", "2");
+        (await folder.Loader.CheckAsync(ModuleFolder.Pipeline(NewSettings), prepares: true)).ShouldBeEmpty();
+        folder.Write("model.txt", "broken");
+        Text((await folder.CallAsync()).Json).ShouldBe("""{"seen":[1]}""");
+        Text((await folder.Use(NewSettings).CallAsync()).Json).ShouldBe("""{"seen":[2]}""");
+    }
+
+    [Theory]
+    [InlineData(false, false, NewSettings)]
+    [InlineData(true, true, NewSettings)]
+    [InlineData(true, false, "")]
+    public async Task The_process_of_a_plan_or_of_an_abandoned_apply_is_not_used(bool prepares, bool expires, string applied)
+    {
+        var time = new ManualTime();
+        await using var folder = new ModuleFolder(ReadsModel, time).Write("model.txt", "1");
+        (await folder.Loader.CheckAsync(ModuleFolder.Pipeline(NewSettings), prepares)).ShouldBeEmpty();
+        if (expires) time.Advance(PreparedModule.Lifetime);
+        folder.Write("model.txt", "2");
+        Text((await folder.Use(applied).CallAsync()).Json).ShouldBe("""{"seen":[2]}""");
     }
 
     [Fact]

@@ -36,9 +36,9 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
 
     /// <summary>Looks whether the modules whose code a pipeline names can be loaded here.</summary>
     /// <returns>Module, and why it cannot be.</returns>
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text) =>
+    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text, bool prepares) =>
         PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is { } given
-        ? await loader.CheckAsync(given).ConfigureAwait(false)
+        ? await loader.CheckAsync(given, prepares).ConfigureAwait(false)
         : [];
 
     /// <summary>Takes up the code of a module as its file has it now, for calls that begin from now on.</summary>

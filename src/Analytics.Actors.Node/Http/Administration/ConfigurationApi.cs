@@ -29,33 +29,34 @@ internal static class ConfigurationApi
             var planned = await Service(admin).PlanAsync(order.Text, request.HttpContext.RequestAborted);
             // Loading code runs it: who may only read gets the plan without that.
             var mayLoad = Caller.Of(request.HttpContext).Right == Right.Admin;
-            return Plan(mayLoad ? await CheckCodeAsync(node, peers, order.Text, planned, request.HttpContext.RequestAborted) : planned);
+            return Plan(mayLoad ? await CheckCodeAsync(node, peers, order.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
         })).Needs(Right.Read);
         routes.MapPost("/api/v1/config/apply", (HttpRequest request) => Respond(async () =>
         {
             var order = await ReadAsync(request);
             var planned = await CheckCodeAsync(node, peers, order.Text, await Service(admin).PlanAsync(order.Text, request.HttpContext.RequestAborted),
-                request.HttpContext.RequestAborted);
+                prepares: true, request.HttpContext.RequestAborted);
             if (planned.IsRefused) return Applied(new AppliedConfiguration(planned, null, null, []));
             return Applied(
                 await Service(admin)
                     .ApplyAsync(order.Text, order.Expected, Caller.Of(request.HttpContext).Sign(order.By), order.Comment, request.HttpContext.RequestAborted));
         })).Needs(Right.Admin);
-        routes.MapPost("/api/v1/config/code", (HttpRequest request) => Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text)))
-            .Needs(Right.Admin);
+        routes.MapPost("/api/v1/config/code", (HttpRequest request) =>
+            Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text, request.Query["prepare"] == "true"))).Needs(Right.Admin);
     }
 
     // What every node would say of the code that the pipeline names: a version that one of them cannot run is none.
     private static async Task<PlannedConfiguration> CheckCodeAsync(
-        IModuleAccess node, NodePeers peers, string text, PlannedConfiguration planned, CancellationToken cancellation)
+        IModuleAccess node, NodePeers peers, string text, PlannedConfiguration planned, bool prepares, CancellationToken cancellation)
     {
         if (planned.IsRefused || planned.IsUnchanged || !text.Contains("\"code\"", StringComparison.Ordinal)) return planned;
         var others = peers.Running.Where(other => other.Roles.Contains("shard")).Select(other => other.Node).ToList();
+        var path = prepares ? "/api/v1/config/code?prepare=true" : "/api/v1/config/code";
         var answers = await Task.WhenAll(
             others.Select(other =>
-                peers.SendAsync(other, HttpMethod.Post, "/api/v1/config/code", new JsonObject { ["text"] = text }, NodePeers.LoadLimit, cancellation)))
+                peers.SendAsync(other, HttpMethod.Post, path, new JsonObject { ["text"] = text }, NodePeers.LoadLimit, cancellation)))
             .ConfigureAwait(false);
-        List<(string Node, JsonObject Said)> said = [(node.Options.NodeId, await CodeAsync(node, text).ConfigureAwait(false))];
+        List<(string Node, JsonObject Said)> said = [(node.Options.NodeId, await CodeAsync(node, text, prepares).ConfigureAwait(false))];
         said.AddRange(
             answers.OfType<NodeResponse>().Where(answer => answer.Status == StatusCodes.Status200OK).Select(answer => (answer.Node, answer.Body.AsObject())));
         var refused = said.SelectMany(answer => answer.Said["problems"]!.AsArray()
@@ -65,9 +66,9 @@ internal static class ConfigurationApi
         return planned with { Plan = planned.Plan! with { Refused = refused }, Warnings = [.. planned.Warnings, .. silent] };
     }
 
-    private static async Task<JsonObject> CodeAsync(IModuleAccess node, string text)
+    private static async Task<JsonObject> CodeAsync(IModuleAccess node, string text, bool prepares)
     {
-        var problems = await node.CheckCodeAsync(text).ConfigureAwait(false);
+        var problems = await node.CheckCodeAsync(text, prepares).ConfigureAwait(false);
         return new JsonObject
         {
             ["problems"] =
