@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Cli;
@@ -224,6 +225,39 @@ public sealed class ConfigurationNodeTests : IDisposable
         (await admin.GetPartitionCountAsync(Extra)).ShouldBeNull("a plan changes nothing");
         await ApplyAsync(node, Text("stationId", 2, hasExtra: true), node);
         (await admin.GetPartitionCountAsync(Extra)).ShouldBe(4);
+    }
+
+    [Fact]
+    public async Task Each_node_loads_a_module_once_for_an_apply_and_runs_that_process()
+    {
+        var code = Path.Combine(folder.FullName, "counted.py");
+        await File.WriteAllTextAsync(code, """
+            def load(settings):
+                with open(__file__ + ".loads", "a") as loads:
+                    print("loaded", file=loads)
+            def f(station_id, module_input): pass
+            """);
+        var before = Text("stationId", window: 2, hasExtra: false);
+        using var broker = LiveNode.StartBroker(PipelineFiles.Valid(before));
+        var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Code = new CodeOptions { Folders = [folder.FullName] } };
+        await using var one = new LiveNode(options with { NodeId = "node-1" }, PipelineFiles.Valid(before), Module("count"));
+        await using var two = new LiveNode(options with { NodeId = "node-2" }, PipelineFiles.Valid(before), Module("count"));
+        LiveNode[] nodes = [one, two];
+        foreach (var node in nodes) await node.StartAsync();
+        foreach (var node in nodes) await node.WaitReadyAsync();
+        await one.WaitUntilAsync("both nodes respond", async () => (await one.ReadAsync("/api/v1/modules"))[0]!["nodes"]!.AsArray().Count == 2);
+
+        var text = before.Replace("\"count\": {", "\"count\": { \"code\": \"python:counted:f\",", StringComparison.Ordinal);
+        using var body = new StringContent(JsonSerializer.Serialize(new { text, by = "anna" }), Encoding.UTF8, "application/json");
+        using var response = await one.Http.PostAsync(new Uri(one.Server.Address!, "/api/v1/config/apply"), body);
+        response.StatusCode.ShouldBe(HttpStatusCode.OK, await response.Content.ReadAsStringAsync());
+        foreach (var node in nodes)
+        {
+            await node.WaitUntilAsync("the new code runs", async () => (await node.ReadAsync("/api/v1/modules?scope=node"))[0] is { } module
+                && (int?)module["processes"] == 1 && module["versions"]!.AsObject().Count == 1);
+        }
+
+        (await File.ReadAllLinesAsync(code + ".loads")).Length.ShouldBe(2);
     }
 
     private static async Task ApplyAsync(LiveNode node, int version, string pool = "default")
