@@ -11,7 +11,7 @@ Result: ``guns`` and ``hosts``, each with ``health`` (null: too little is known)
 said of any gun yet. The history is in the private state. A gun's health is the part of its usual power that it still reaches.
 
 With wear planted into real sessions it finds 9 of 10 guns that lose a fifth of their power, within 5 days after that, and has one false alarm
-a month for 100 guns: ``./analytics evaluate --module SOH_model``.
+a month for 100 guns: ``./analytics evaluate --data DIR --module SOH_model``.
 """
 
 from __future__ import annotations

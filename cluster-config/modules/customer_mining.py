@@ -7,7 +7,7 @@ found by k-means over the table once a day, beginning with those of before, so t
 
 The forecast takes each kind's number half from the last weeks, half from months, and its hours, lengths and energies from months:
 a single month has too few sessions to tell them. On published sessions it is closer to the next month than the last month repeated
-at 16 of 19 stations: ``./analytics evaluate --module customer_mining``.
+at 16 of 19 stations: ``./analytics evaluate --data DIR --module customer_mining``.
 
 Result, where an order has ended (else none): ``kinds``, each with ``share`` of the sessions, ``startHour``, ``hours`` and ``kwh`` in the mean,
 ``perMonth`` (30 days) and ``change``, the last weeks over the months before (0.2: a fifth more); ``forecast`` for the next 30 days:

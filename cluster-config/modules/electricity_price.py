@@ -9,7 +9,7 @@ while the mean over the day stays, and none leaves the limits. Besides, an hour 
 connection, a lower one where solar power would else be fed in, and drivers who answer less where the guns are taken: then others wait.
 
 Melbourne's 37 stations, last fifth of the hours, drivers who answer as assumed: beside a flat fee of the same mean it earns 8 % more, and
-the days' largest loads are 4 % lower (``./analytics evaluate --module electricity_price``).
+the days' largest loads are 4 % lower (``./analytics evaluate --data DIR --module electricity_price``).
 
 It reads ``car_price``; ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, and ``sendTime``, of the last seven days; and where they
 are there ``loadForecast`` of load_prediction and ``pvForecast`` of pv_prediction.

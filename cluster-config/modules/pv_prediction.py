@@ -6,7 +6,7 @@ the hours beside it, of the last 40 days; recent days and skies like the one tha
 errors is sought, not of squares: a day under snow, or a cloud that the weather service missed, then moves little.
 
 Two plants of 6 kW, last fifth of a year, forecast at midnight with the irradiance that came: a mean error of 0.200 and 0.221 kW over all
-hours; the same hour of the day before has 0.393 and 0.513 (``./analytics evaluate --module pv_prediction``).
+hours; the same hour of the day before has 0.393 and 0.513 (``./analytics evaluate --data DIR --module pv_prediction``).
 
 It reads lists with a value an hour, oldest first, and the time of the last one beside them:
 

@@ -9,7 +9,7 @@ A host's controller follows two rules: the fan turns at ``coolingLevel`` of the 
 at full speed until ``boostUntilC`` is reached. So no host passes its limit, whatever comes.
 
 A host with the constants below, under the loads of Melbourne's 37 stations, last fifth of the hours: 21 % of the energy that the thermostat
-alone takes (``./analytics evaluate --module thermal_management``). Fans that follow the temperature by themselves, close below the limit,
+alone takes (``./analytics evaluate --data DIR --module thermal_management``). Fans that follow the temperature by themselves, close below the limit,
 need no plan.
 
 It reads ``device_host_dcdc``, ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, and ``loadForecast`` and ``forecastTime`` of load_prediction.
