@@ -1,8 +1,8 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tool.Examples;
@@ -74,7 +74,7 @@ internal sealed class ExampleCollector(
         }
 
         Observe(runner, call.Id.Shard, input.Station);
-        var basis = BasisOf(input);
+        var basis = ForecastValues.Basis(input, forecast!);
         // Timers and other topics keep triggering a station whose grid has stopped. Its examples must not accumulate.
         if (basis is null || runner.NowMs - station.AdvancedAtMs > (basis.Count + forecast!.Horizon) * basis.PeriodMs) actuals.Finish();
         if (basis is null)
@@ -85,13 +85,6 @@ internal sealed class ExampleCollector(
 
         example = example with { OriginMs = basis.Axis.UtcMs(basis.NewestMs), IsWindowFull = actuals.IsWindowFull(input.Station, basis) };
         actuals.Add(input.Station, basis, example);
-    }
-
-    private MeasuredSeries? BasisOf(ModuleInput input)
-    {
-        for (var index = 0; index < input.Fragments.Count; index++)
-            if (input.Fragments[index].Topic == forecast!.Topic) return input.Fragments[index].Fragment?.FindMeasured(forecast.Of);
-        return null;
     }
 
     private void Observe(OfflineRunner runner, ShardId shard, string id)

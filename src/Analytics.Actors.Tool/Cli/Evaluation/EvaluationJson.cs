@@ -42,7 +42,7 @@ internal static class EvaluationJson
     private static JsonObject AddScore(JsonObject json, ForecastScores score)
     {
         AddErrors(json, score.All);
-        json["skill"] = score.Skill();
+        json["skill"] = score.Skill;
         json["yesterday"] = AddErrors([], score.Yesterday);
         json["beside_yesterday"] = AddErrors([], score.Compared);
         return json;

@@ -114,9 +114,12 @@ internal static class EvaluationReport
     private static List<ChartSeries> Errors(IReadOnlyList<ChartedModule> modules, Func<ScoreBreakdown, IEnumerable<ForecastScores>> select) =>
     [
         .. modules.Select(module =>
-            new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(score => score.BesideYesterday().Mae ?? double.NaN)])),
+            new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(score => BesideYesterday(score).Mae ?? double.NaN)])),
         new(EvaluationTables.Baseline, "yesterday", [.. select(modules[0].Scores).Select(score => score.Yesterday.Mae ?? double.NaN)]),
     ];
+
+    // A line is comparable with the baseline's line only if both cover the same periods.
+    private static ErrorSums BesideYesterday(ForecastScores scores) => scores.Yesterday.Count > 0 ? scores.Compared : scores.All;
 
     private static string Charts(IEnumerable<string> figures) => $"<div class=\"charts\">\n{string.Concat(figures)}</div>\n";
 

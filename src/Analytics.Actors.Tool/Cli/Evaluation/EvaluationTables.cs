@@ -83,7 +83,7 @@ internal static class EvaluationTables
         if (yesterday.Count > 0)
         {
             var suffix = yesterday.Count < all.Count ? ", where yesterday is known" : "";
-            rows.AddRange(modules.Select(module => Row(module.Name + suffix, module.Score.Compared, module.Score.Skill())));
+            rows.AddRange(modules.Select(module => Row(module.Name + suffix, module.Score.Compared, module.Score.Skill)));
         }
 
         rows.Add(Row(Baseline, yesterday, null));
@@ -94,7 +94,7 @@ internal static class EvaluationTables
 
     private static ScoreTable Breakdown(string key, IEnumerable<KeyValuePair<string, ForecastScores>> scores) => new(
         [key, ">PERIODS", ">MAE", ">WAPE", ">BIAS", ">YESTERDAY MAE", ">SKILL"],
-        [.. scores.Select(row => (string[])[row.Key, .. Cells(row.Value.All), Number(row.Value.Yesterday.Mae), Percent(row.Value.Skill())])]);
+        [.. scores.Select(row => (string[])[row.Key, .. Cells(row.Value.All), Number(row.Value.Yesterday.Mae), Percent(row.Value.Skill)])]);
 
     private static string[] Cells(ErrorSums errors) => [Count(errors.Count), Number(errors.Mae), Percent(errors.Wape), Number(errors.Bias)];
 }
