@@ -88,8 +88,39 @@ public sealed class KafkaHistoryTests
 
         KafkaLeadIn.Of(follower, NoState).Select(topic => $"{topic.Key} {topic.Value.ReadMs / HourMs}").ShouldBe(["GRID 194", "LAST ", "PARAM ", "TTL 4"]);
         KafkaLeadIn.CalledInLeadIn(follower, NoState).ShouldBeEmpty();
-        KafkaLeadIn.Of(reader, NoState)["GRID"].ShouldBe(new LeadIn(168 * HourMs, (194 + 35 * 24) * HourMs));
+        KafkaLeadIn.Of(reader, NoState)["GRID"].ShouldBe(new LeadIn(168 * HourMs, null), "the latest forecast can be of any age");
         KafkaLeadIn.CalledInLeadIn(reader, NoState).ShouldBe(["forecast"]);
+    }
+
+    [Theory]
+    [InlineData("""{ "window": 5, "ttl": "24h" }""", "", "", 29)]
+    [InlineData("""{ "window": 5 }""", "", "", null)]
+    [InlineData("{}", "", "", 4)]
+    [InlineData("{}", "", "last", null)]
+    [InlineData("{}", """{ "module": "last", "wait": false }""", "", null)]
+    public void A_dependency_starts_early_enough_for_all_results_that_its_readers_need(string results, string own, string stateful, int? hours)
+    {
+        var pipeline = PipelineFiles.Valid($$"""
+            {
+              "topics": { "T": { "window": 5, "ttl": "3h" }, "MODULE-OUTPUT-FIRST": {{results}} },
+              "modules": { "first": { "topics": ["T"] }, "last": { "topics": ["MODULE-OUTPUT-FIRST"], "dependsOn": [{{own}}] } }
+            }
+            """);
+
+        KafkaLeadIn.Of(pipeline, stateful.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToHashSet())["T"].ReadMs.ShouldBe(hours * HourMs);
+    }
+
+    [Fact]
+    public void A_spool_has_no_file_that_a_killed_process_could_leave_behind()
+    {
+        const int bytes = 123_457;
+        using var spool = new RecomputeSpool<byte[]>((writer, entry) => writer.Write(entry), reader => reader.ReadBytes(bytes));
+        spool.Add(new byte[bytes]);
+
+        spool.Read().Single().Length.ShouldBe(bytes);
+        // Windows removes the file when the process ends.
+        if (!OperatingSystem.IsWindows())
+            new DirectoryInfo(Path.GetTempPath()).EnumerateFiles("*.tmp").ShouldNotContain(file => file.Exists && file.Length == bytes);
     }
 
     private static string Text(RecordedLine line) => Encoding.UTF8.GetString(line.Value!);

@@ -27,20 +27,38 @@ internal static class KafkaLeadIn
         var consumed = pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
         var calledEarly = CalledInLeadIn(pipeline, stateful);
         var topics = new SortedDictionary<string, LeadIn>(StringComparer.Ordinal);
+        var earlyMs = new Dictionary<string, long?>(StringComparer.Ordinal);
         foreach (var module in pipeline.Modules.Values.Where(module => module.Enabled))
         {
-            // State depends on every earlier call, and a station's interval timer starts with its first record.
-            var needsAll = module.ReadsOwnOutput || module.IntervalMs is not null || stateful.Contains(module.Name);
-            foreach (var topic in module.Topics.Select(name => pipeline.Topics[name]))
-            {
-                var isOnlyTrigger = !calledEarly.Contains(module.Name) && Triggers(pipeline, module).SequenceEqual([topic.Name]);
-                var lead = Of(topic, module, isOnlyTrigger);
-                Add(topic, needsAll ? lead with { ReadMs = null } : lead);
-            }
+            foreach (var topic in module.Topics.Select(name => pipeline.Topics[name])) Add(topic, LeadOf(topic, module));
         }
 
         if (pipeline.StationTimeZone is { } zones) Add(pipeline.Topics[zones.Topic], Everything);
         return topics;
+
+        LeadIn LeadOf(TopicConfiguration topic, ModuleConfiguration module)
+        {
+            var lead = Of(topic, module, !calledEarly.Contains(module.Name) && Triggers(pipeline, module).SequenceEqual([topic.Name]));
+            return lead with { ReadMs = lead.ReadMs + EarlyMs(module) };
+        }
+
+        // Returns how long before the range the module's calls must be correct, or null for all of its calls.
+        long? EarlyMs(ModuleConfiguration module)
+        {
+            // State depends on every earlier call, and a station's interval timer starts with its first record.
+            if (module.ReadsOwnOutput || module.IntervalMs is not null || stateful.Contains(module.Name)) return null;
+            if (!calledEarly.Contains(module.Name)) return 0;
+            // Modules that read each other's results find this null, and they do depend on all earlier calls.
+            if (!earlyMs.TryAdd(module.Name, null)) return earlyMs[module.Name];
+            var needed = new LeadIn(0, 0);
+            foreach (var reader in pipeline.Modules.Values.Where(reader => reader.Enabled))
+            {
+                foreach (var output in reader.Topics.Select(name => pipeline.Topics[name]).Where(topic => topic.OutputOf == module.Name))
+                    needed = needed.Union(LeadOf(output, reader));
+            }
+
+            return earlyMs[module.Name] = needed.ReadMs;
+        }
 
         void Add(TopicConfiguration topic, LeadIn lead)
         {

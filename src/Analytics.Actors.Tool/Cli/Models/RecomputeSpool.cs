@@ -1,9 +1,11 @@
+using Analytics.Actors.Tool.RecordFiles;
+
 namespace Analytics.Actors.Tool.Cli.Models;
 
 /// <summary>A temporary file of entries that are written once and then read several times. It keeps a long history out of memory.</summary>
 internal sealed class RecomputeSpool<T>(Action<BinaryWriter, T> write, Func<BinaryReader, T> read) : IDisposable
 {
-    private readonly FileStream file = new(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, 65_536, FileOptions.DeleteOnClose);
+    private readonly FileStream file = TemporaryFile.Create();
     private BinaryWriter? writer;
 
     public int Count { get; private set; }
