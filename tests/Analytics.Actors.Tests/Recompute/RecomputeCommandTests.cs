@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Http;
+using Analytics.Actors.Tool.Cli.Models;
 
 namespace Analytics.Actors.Tests.Recompute;
 
@@ -25,6 +26,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
             "chained": { "topics": ["METERS"], "dependsOn": ["scale"], "code": "python:sample:echo" },
             "single": { "topics": ["METERS"], "code": "python:sample:scale", "batch": { "kind": "none" } },
             "total": { "topics": ["METERS"], "code": "python:sample:total" },
+            "after": { "topics": ["METERS"], "dependsOn": ["total"], "code": "python:sample:echo" },
             "span": { "topics": ["METERS"], "code": "python:sample:echo", "trigger": { "window": "1h" } },
             "gathered": { "topics": ["METERS"], "code": "python:sample:scale", "batch": { "kind": "window", "length": "1min" } },
             "device": { "topics": ["DEVICES"], "code": "python:sample:scale" }
@@ -118,6 +120,38 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_repeat_publishes_the_rest_after_an_interruption_between_two_uploads()
+    {
+        using var uploads = SpooledUpload.NewSpool();
+        foreach (var upload in await cluster.RecomputeAsync("scale", "--since", "1d"))
+            uploads.Add(new SpooledUpload((string)upload["batch_id"]!, Encoding.UTF8.GetBytes(upload.ToJsonString())));
+        var request = new RecomputeRequest(cluster.Pipeline, 1, "scale", startMs, RecomputeCluster.NowMs, null);
+        var publisher = new RecomputePublisher(cluster.Target, request, TextWriter.Null);
+        await publisher.PrepareAsync(default);
+        var plan = await publisher.PlanAsync(uploads, default);
+
+        await Assert.ThrowsAsync<OperationCanceledException>(() => publisher.PublishAsync(uploads, plan, new InterruptingClock(cluster, 2), default));
+
+        var repeated = await PublishAsync("scale");
+        repeated.ShouldContain("Skipping 2 uploads");
+        repeated.ShouldContain("Published 2 uploads");
+        (await cluster.OutputsAsync("scale")).Select(fetched => fetched.Header("aa-batch")).Order().ShouldBe(batches.Order());
+    }
+
+    [Theory]
+    [InlineData("examples.jsonl")]
+    [InlineData("examples.parquet")]
+    public async Task Export_rebuilds_the_private_state_of_a_dependency(string name)
+    {
+        var run = await cluster.RunAsync("export", "--module", "after", "--since", Time(3), "--out", cluster.PathOf(name));
+
+        run.Error.ShouldContain("total keeps private state. It started empty at");
+        run.Error.ShouldContain("Wrote 2 examples");
+        if (name.EndsWith(".jsonl", StringComparison.Ordinal))
+            (await File.ReadAllLinesAsync(cluster.PathOf(name))).Select(line => (int)JsonNode.Parse(line)!["input"]!["sum"]!).Order().ShouldBe([10, 100]);
+    }
+
+    [Fact]
     public async Task Private_state_is_rebuilt_from_the_oldest_record()
     {
         var run = await cluster.RunAsync("recompute", "--module", "total", "--since", Time(3), "--station", "S1", "--out", cluster.PathOf("out.jsonl"));
@@ -179,5 +213,19 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
         var run = await cluster.RunAsync("modules", "try", module, "--station", station, "--at", batch, "--json");
         run.Code.ShouldBe(0, run.Error);
         return JsonNode.Parse(run.Output)!;
+    }
+
+    /// <summary>The publisher reads the clock before it sends an upload. This clock interrupts it once the broker has the given number of uploads.</summary>
+    private sealed class InterruptingClock(RecomputeCluster cluster, int uploads) : TimeProvider
+    {
+        private int sent;
+
+        public override DateTimeOffset GetUtcNow()
+        {
+            if (sent++ < uploads) return base.GetUtcNow();
+            Task.Run(() => Waiting.UntilAsync(async () => (await cluster.OutputsAsync("scale")).Count == uploads, () => Task.FromResult("the first uploads")))
+                .GetAwaiter().GetResult();
+            throw new OperationCanceledException();
+        }
     }
 }

@@ -94,8 +94,8 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         {
             FromMs = history.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, KeepsSamples = reportFile is not null,
         };
-        var backtest = new Backtest(history.Pipeline, code.ByName, options, cancellation);
-        OfflineRun.Run(history, backtest, error, cancellation);
+        var backtest = await new StatefulRun(history, error, cancellation)
+            .RunAsync(() => new Backtest(history.Pipeline, code.ByName, options, cancellation)).ConfigureAwait(false);
         backtest.Finish();
 
         var results = backtest.Modules;

@@ -56,32 +56,49 @@ internal sealed class ExportCommand
         await using var modules = LocalModules.Load(ExampleCollector.NeedsCode(pipeline, name) ? pipeline : Without(pipeline, name), history.Code, error);
         var count = 0L;
         var note = "";
-        await using (var stream = file is null || isParquet ? null : File.Create(file.TemporaryPath))
+        var everyMs = (long?)parse.GetValue(every)?.TotalMilliseconds;
+        IExampleWriter? writer = null;
+        FileStream? stream = null;
+        try
         {
-            using IExampleWriter writer = isParquet ? new ParquetExamples(file!.TemporaryPath, pipeline, pipeline.Modules[name], cancellation)
-                : stream is null ? JsonLinesExamples.To(parse.InvocationConfiguration.Output) : new JsonLinesExamples(stream.Write);
-            var collector = new ExampleCollector(pipeline, name, modules.ByName, Write, cancellation)
-            {
-                FromMs = history.FromMs,
-                EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds,
-            };
-            OfflineRun.Run(history, collector, error, cancellation);
-            collector.Finish();
+            var run = new StatefulRun(history, error, cancellation) { CanRepeat = () => file is not null || count == 0 };
+            (await run.RunAsync(Start).ConfigureAwait(false)).Finish();
             if (count == 0) throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");
-            writer.Complete();
+            writer!.Complete();
             if (writer is ParquetExamples parquet) note = $" Columns with JSON text: {Rendering.Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";
-
-            void Write(Example example)
-            {
-                writer.Write(example);
-                count++;
-            }
+        }
+        finally
+        {
+            Close();
         }
 
         file?.Commit();
         await error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
             $"Wrote {count:N0} {(count == 1 ? "example" : "examples")} to {(file is null ? "standard output" : path)}.{note}")).ConfigureAwait(false);
         return CommandRoot.Done;
+
+        ExampleCollector Start()
+        {
+            Close();
+            count = 0;
+            stream = file is null || isParquet ? null : File.Create(file.TemporaryPath);
+            writer = isParquet ? new ParquetExamples(file!.TemporaryPath, pipeline, pipeline.Modules[name], cancellation)
+                : stream is null ? JsonLinesExamples.To(parse.InvocationConfiguration.Output) : new JsonLinesExamples(stream.Write);
+            return new ExampleCollector(pipeline, name, modules.ByName, Write, cancellation) { FromMs = history.FromMs, EveryMs = everyMs };
+        }
+
+        void Write(Example example)
+        {
+            writer!.Write(example);
+            count++;
+        }
+
+        void Close()
+        {
+            writer?.Dispose();
+            stream?.Dispose();
+            (writer, stream) = (null, null);
+        }
     }
 
     private static bool IsParquet(string path) => Path.GetExtension(path).ToUpperInvariant() switch

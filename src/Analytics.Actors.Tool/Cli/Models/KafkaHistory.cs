@@ -71,6 +71,7 @@ internal sealed class KafkaHistory(KafkaTarget target, long nowMs, TextWriter er
         {
             FromMs = sinceMs,
             Progress = () => total == 0 ? null : (double)next.Sum() / total,
+            ReopenAsync = found => OpenAsync(pipeline, sinceMs, untilMs, found, cancellation),
         };
     }
 

@@ -60,11 +60,4 @@ internal sealed class PastCalls(
         return outcome.State.IsEmpty || FromMs == long.MinValue || stateful.Contains(call.Module.Name) ? outcome
             : throw new StateFoundException(call.Module.Name);
     }
-
-    /// <summary>Ends a run that has skipped earlier calls of a module with private state.</summary>
-    [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1064", Justification = "The exception never leaves this class.")]
-    private sealed class StateFoundException(string module) : Exception($"Module {module} keeps private state.")
-    {
-        public string Module => module;
-    }
 }

@@ -1,22 +1,17 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text;
-using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
+using static Analytics.Actors.Tool.Cli.Models.Recomputation;
 
 namespace Analytics.Actors.Tool.Cli.Models;
 
 /// <summary>The <c>recompute</c> command: computes a module's past results again from Kafka with the current code. It never touches live state.</summary>
 internal sealed class RecomputeCommand
 {
-    private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(90);
-
     private readonly Option<string> module = new("--module") { Description = "The module whose results are computed.", HelpName = "NAME", Required = true };
     private readonly TimeRangeOptions times = new("Compute the calls");
     private readonly Option<string?> station = new("--station") { Description = "Compute only the results of this station.", HelpName = "ID" };
@@ -74,7 +69,7 @@ internal sealed class RecomputeCommand
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
         using var uploads = SpooledUpload.NewSpool();
-        var run = await ComputeAsync(request, history, target.Code, uploads, error, cancellation).ConfigureAwait(false);
+        var run = await Recomputation.RunAsync(request, history, target.Code, uploads, error, cancellation).ConfigureAwait(false);
         var computed = $"{Count(run.Results, "result")} of {request.Name} in {Count(uploads.Count, "upload")}";
         if (uploads.Count == 0)
         {
@@ -109,70 +104,6 @@ internal sealed class RecomputeCommand
         {
             throw new BadArgumentsException($"--out {path}: cannot write the file: {wrong.Message}");
         }
-    }
-
-    private static async Task<RecomputeObserver> ComputeAsync(
-        RecomputeRequest request, KafkaHistory history, CodeOptions code, RecomputeSpool<SpooledUpload> uploads, TextWriter error,
-        CancellationToken cancellation)
-    {
-        await using var modules = LocalModules.Load(request.Pipeline, code, error, warn: _ => { });
-        foreach (var enabled in request.Pipeline.Modules.Values.Where(declared => declared.Enabled))
-            await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
-
-        HashSet<string> stateful = [];
-        RecomputeObserver? run = null;
-        await PastCalls.WithStateAsync(stateful, async () =>
-        {
-            uploads.Clear();
-            var calls = new PastCalls(request.Pipeline, modules.ByName, stateful, request.Station, cancellation)
-            {
-                // A window batch that ends in the range needs the outcomes of its whole window.
-                FromMs = request.SinceMs - KafkaLeadIn.BatchSpanMs(request.Module), UntilMs = request.UntilMs,
-            };
-            var records = await history.OpenAsync(request.Pipeline, request.SinceMs, request.UntilMs, stateful, cancellation).ConfigureAwait(false);
-            OfflineRun.Run(records, run = new RecomputeObserver(request, calls, uploads), error, cancellation);
-        }).ConfigureAwait(false);
-        foreach (var note in Notes(request, run!, stateful)) await error.WriteLineAsync(note).ConfigureAwait(false);
-        return run!;
-    }
-
-    // Without this check, a dependency without code would yield plausible results from incomplete inputs.
-    private static async Task RequireCodeAsync(string name, IModule? loaded, CodeOptions code, CancellationToken cancellation)
-    {
-        var reason = loaded switch
-        {
-            null => "The pipeline specifies no \"code\" for it, and it is not a built-in module.",
-            MissingModule missing => missing.Reason,
-            PythonModule python => await python.Workers.LoadAsync().WaitAsync(LoadLimit, cancellation).ConfigureAwait(false),
-            _ => null,
-        };
-        if (reason is null) return;
-        throw new BadArgumentsException(
-            $"Cannot load module {name}: {reason}\nThe code runs on this machine, from {string.Join(", ", code.Folders)}. Use --config to change the folders.");
-    }
-
-    private static IEnumerable<string> Notes(RecomputeRequest request, RecomputeObserver run, HashSet<string> stateful)
-    {
-        foreach (var (name, firstMs) in run.FirstCallMs)
-        {
-            var declared = request.Pipeline.Modules[name];
-            if (stateful.Contains(name) || declared.ReadsOwnOutput)
-            {
-                yield return $"Note: {name} {(stateful.Contains(name) ? "keeps private state" : "reads its own previous result")}. It started empty at "
-                    + $"{RecordTimestamp.Format(firstMs)}, with the oldest records in Kafka. The live state may have started at another time.";
-            }
-
-            if (declared.IntervalMs is not null)
-                yield return $"Note: The interval of {name} starts with each station's oldest record in Kafka. The live calls may have had other times.";
-        }
-
-        if (run.Renamed > 0)
-        {
-            yield return $"Note: The live batch ids of {Count(run.Renamed, "upload")} end in a node's call counter, which cannot be reproduced. "
-                + "The new ids end in recomputed-TIME-N. Match these uploads by station and record_timestamp.";
-        }
-
-        if (run.CallsWithoutResult > 0) yield return $"Calls without a result: {Count(run.CallsWithoutResult)}, last: {Tables.Visible(run.Reason!)}";
     }
 
     private static async Task WriteAsync(RecomputeSpool<SpooledUpload> uploads, string path, TextWriter output)
@@ -224,7 +155,4 @@ internal sealed class RecomputeCommand
         await error.WriteLineAsync($"Not published because of the size limit: {Count(publisher.TooLarge, "upload")}.").ConfigureAwait(false);
         return CommandRoot.Failed;
     }
-
-    private static string Count(long number, string? noun = null) =>
-        string.Create(CultureInfo.InvariantCulture, $"{number:N0}{(noun is null ? "" : $" {noun}{(number == 1 ? "" : "s")}")}");
 }

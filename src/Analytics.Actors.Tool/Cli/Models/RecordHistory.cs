@@ -17,4 +17,7 @@ internal sealed record RecordHistory(PipelineConfiguration Pipeline, CodeOptions
 
     /// <summary>Returns the fraction of the records that has been read, or null if it is unknown.</summary>
     public Func<double?> Progress { get; init; } = () => null;
+
+    /// <summary>Opens the history again, from the oldest records for these modules. Null if the history always starts at its oldest record.</summary>
+    public Func<IReadOnlySet<string>, Task<RecordHistory>>? ReopenAsync { get; init; }
 }
