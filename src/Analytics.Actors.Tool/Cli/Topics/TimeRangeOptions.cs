@@ -19,6 +19,9 @@ internal readonly record struct TimeRange(long? SinceMs, long? UntilMs)
 /// <param name="what">What the options select, as the start of their descriptions, such as "Print the results uploaded".</param>
 internal sealed class TimeRangeOptions(string what)
 {
+    // 2001-01-01. A smaller number is more likely a duration without its unit than a Unix time.
+    private const long PlausibleFromMs = 978_307_200_000;
+
     public Option<string?> Since { get; } = new("--since")
     {
         Description = $"{what} at or after this time: a timestamp such as 2025-11-04T10:00:00+08:00 or 2025-11-04, or a duration before now, such as 3d.",
@@ -42,5 +45,6 @@ internal sealed class TimeRangeOptions(string what)
         text is null ? null
         : DurationText.TryParse(text, out var agoMs) ? Math.Max(0, nowMs - agoMs)
         : PositionText.TryRead(text, zone, out var place) && place.Kind == StartKind.Timestamp ? place.TimestampMs
+        : TimeText.TryRead(text.ToCharArray(), isDayFirst: null, out var time) && time.Ms >= PlausibleFromMs ? time.ToUtcMs(zone)
         : throw new BadArgumentsException($"{option} {text}: The value must be a timestamp such as 2025-11-04T10:00:00+08:00 or a duration such as 2h.");
 }
