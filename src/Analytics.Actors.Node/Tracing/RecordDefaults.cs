@@ -66,12 +66,18 @@ internal static partial class RecordDefaults
 
         long DefaultTime(RecordedLine line, string name)
         {
-            if (!pipeline.Sources.ContainsKey(name) && pipeline.FindKafkaTopic(name) is not { Grid.IsSampled: true }) return TimeOf(line) ?? lastMs ?? StartMs;
+            if (!pipeline.Sources.ContainsKey(name) && pipeline.FindKafkaTopic(name) is not { Grid.IsSampled: true })
+                return TimeOf(line) ?? lastMs ?? LeadingTime();
             // Raw telemetry arrives late and out of order, which must not set the clock back. Leading lines without a time, such as lookup entries,
             // get the first time of the input.
             var ownMs = TimeOf(line) is >= PlausibleFromMs and var plausible ? plausible : (long?)null;
-            return lastMs is { } last ? Math.Max(last, ownMs ?? last) : ownMs ?? lines.Select(TimeOf).FirstOrDefault(ms => ms >= PlausibleFromMs) ?? StartMs;
+            return lastMs is { } last ? Math.Max(last, ownMs ?? last) : ownMs ?? FirstTime() ?? StartMs;
         }
+
+        // Input that was written for the default start keeps it. In any other history, that start would put the line months away from its neighbors.
+        long LeadingTime() => FirstTime() is { } firstMs && Math.Abs(firstMs - StartMs) > TimeSpan.MillisecondsPerDay ? firstMs : StartMs;
+
+        long? FirstTime() => lines.Select(TimeOf).FirstOrDefault(ms => ms >= PlausibleFromMs);
     }
 
     /// <summary>Returns the newest event time in a record of the Kafka topic <paramref name="name"/>.</summary>

@@ -146,6 +146,26 @@ public sealed class ExportCommandTests : IDisposable
     }
 
     [Theory]
+    [InlineData("2023-11-15")]
+    [InlineData("2026-03-01")]
+    public async Task Leading_lines_without_a_time_get_the_first_time_of_the_history(string day)
+    {
+        string[] records =
+        [
+            """{"topic":"load","value":{"stationId":"s1","time":"n/a","kw":1}}""",
+            """{"topic":"site","value":{"stationId":"s1","size":4}}""",
+            $$$"""{"topic":"load","value":{"stationId":"s1","time":"{{{day}}} 01:00:00","kw":1}}""",
+        ];
+
+        var run = await ExportAsync("model", records, "--out", "-", "--until", $"{day} 02:00");
+
+        var row = Rows(run).ShouldHaveSingleItem();
+        ((string?)row["time"]).ShouldStartWith($"{day}T01:00:0");
+        ((int?)row["input"]!["size"]).ShouldBe(4);
+        run.Error.ShouldContain("Dead letters: 1\n  1 bad-time");
+    }
+
+    [Theory]
     [InlineData("strict", "s1", "out.parquet", "It waits for data of its required topics site.")]
     [InlineData("model", "0", "out.jsonl", "All records of load were rejected or filtered out.")]
     [InlineData("counter", null, "out.jsonl", "There are no records of its topics (load).")]
