@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tool.Cli;
+using Analytics.Actors.Tool.Cli.Rendering;
 
 namespace Analytics.Actors.Tests.Evaluation;
 
@@ -58,6 +59,19 @@ public sealed class EvaluateCommandTests : IDisposable
         var module = JsonNode.Parse(run.Output)!["modules"]![0]!;
         module["by_lead"]!.AsArray().Select(lead => ((int)lead!["count"]!, (double)lead["mae"]!)).ShouldBe([(23, 1d), (22, 2d)]);
         ((string?)module["by_station"]![0]!["station"], (double)module["overall"]!["yesterday"]!["bias"]!).ShouldBe(("S1", -24d));
+    }
+
+    [Fact]
+    public async Task The_count_of_dead_letters_follows_the_tables()
+    {
+        await File.AppendAllTextAsync(PathOf("load.csv"), "0,2025-11-02 00:00:00,1\n");
+        using var terminal = new StringWriter();
+
+        var code = await CommandRoot.RunAsync(["evaluate", "--module", "last", "--pipeline", PathOf("pipeline.json"), "--records", PathOf("load.csv")],
+            new CliContext(TimeProvider.System, false), terminal, terminal, CancellationToken.None);
+
+        code.ShouldBe(0);
+        terminal.ToString().ShouldMatch(@"(?s)STATION .*\nDead letters: 1\n  1 invalid-id[^\n]*\n\z");
     }
 
     [Theory]

@@ -94,13 +94,16 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         {
             FromMs = history.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, KeepsSamples = reportFile is not null,
         };
-        var backtest = await new StatefulRun(history, error, cancellation)
+        // The tables can fill a screen, so the count of dead letters follows them.
+        await using var summary = new StringWriter();
+        var backtest = await new StatefulRun(history, error, cancellation) { SummaryOutput = summary }
             .RunAsync(() => new Backtest(history.Pipeline, code.ByName, options, cancellation)).ConfigureAwait(false);
         backtest.Finish();
 
         var results = backtest.Modules;
         var text = parse.GetValue(json) ? Rendering.Tables.Json(EvaluationJson.Of(results)) : EvaluationText.Of(results, parse.GetValue(stations));
         await output.WriteLineAsync(text).ConfigureAwait(false);
+        await error.WriteAsync(summary.ToString()).ConfigureAwait(false);
         if (reportFile is not null) await File.WriteAllTextAsync(reportFile, EvaluationReport.Of(results), cancellation).ConfigureAwait(false);
         var unscored = results.Where(module => module.Scores.StationCount == 0).ToList();
         foreach (var module in unscored)

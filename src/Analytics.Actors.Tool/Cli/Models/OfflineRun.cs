@@ -13,8 +13,9 @@ internal static class OfflineRun
     // The virtual time that passes after the last record, so that retries and batch deadlines fire.
     private const long SettleMs = 60_000;
 
+    /// <param name="summaryOutput">Receives the summary instead of <paramref name="error"/>, for a command that prints it after a long report.</param>
     /// <exception cref="TimeoutException">Several consecutive calls of a module timed out.</exception>
-    public static void Run(RecordHistory history, IOfflineObserver observer, TextWriter error, CancellationToken cancellation)
+    public static void Run(RecordHistory history, IOfflineObserver observer, TextWriter error, CancellationToken cancellation, TextWriter? summaryOutput = null)
     {
         var progress = ProgressLine.ForStderr(error);
         var summary = new OfflineSummary(history.Pipeline, history.File);
@@ -45,9 +46,10 @@ internal static class OfflineRun
             progress.Clear();
         }
 
-        summary.WriteUncalled(error);
-        summary.WriteTo(error);
-        if (summary.DeadLetters == 0) error.WriteLine("Dead letters: 0");
+        summaryOutput ??= error;
+        summary.WriteUncalled(summaryOutput);
+        summary.WriteTo(summaryOutput);
+        if (summary.DeadLetters == 0) summaryOutput.WriteLine("Dead letters: 0");
     }
 
     /// <summary>Ends the run when the user interrupts it, and when a module hangs, because every further call would take the whole timeout.</summary>

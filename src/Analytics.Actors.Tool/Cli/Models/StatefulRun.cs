@@ -18,6 +18,9 @@ internal sealed class StatefulRun(RecordHistory history, TextWriter error, Cance
     /// <summary>Returns false once the command has produced output that it cannot withdraw.</summary>
     public Func<bool> CanRepeat { get; init; } = () => true;
 
+    /// <summary>Receives the counts of failed calls and dead letters. The default is standard error.</summary>
+    public TextWriter? SummaryOutput { get; init; }
+
     /// <summary>Returns the note for a module whose results depend on all of its earlier calls.</summary>
     /// <param name="cause">Completes the sentence that begins with the module's name.</param>
     public static string StartNote(string module, string cause, long firstCallMs) =>
@@ -35,7 +38,7 @@ internal sealed class StatefulRun(RecordHistory history, TextWriter error, Cance
             firstCallMs.Clear();
             var records = stateful.Count == 0 ? history : await history.ReopenAsync!(stateful).ConfigureAwait(false);
             observer = start();
-            OfflineRun.Run(records, history.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation);
+            OfflineRun.Run(records, history.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation, SummaryOutput);
         }).ConfigureAwait(false);
 
         foreach (var (module, firstMs) in firstCallMs)
