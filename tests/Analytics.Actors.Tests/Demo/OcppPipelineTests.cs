@@ -37,6 +37,8 @@ public sealed class OcppPipelineTests
             {
                 module!.AsObject().Remove("requires");
                 module.AsObject().Remove("onIncomplete");
+                // The power view has a series per gun, and none for the station.
+                module["forecast"]?.AsObject().Remove("of");
             }
 
             return root.ToJsonString();
