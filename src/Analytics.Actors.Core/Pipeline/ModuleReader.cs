@@ -27,7 +27,7 @@ internal sealed record ModuleDraft(ConfigurationObject Section, ModuleConfigurat
 internal static class ModuleReader
 {
     private const string OutputPrefix = "MODULE-OUTPUT-";
-    private const int RetriesMax = 100;
+    private const int RetriesMax = 100, DefaultMaxStations = 1_000, MaxStationsMax = 100_000;
 
     public static IReadOnlyDictionary<string, ModuleDraft> ReadAll(ConfigurationObject section)
     {
@@ -75,10 +75,17 @@ internal static class ModuleReader
             Settings = ReadSettings(section),
             Files = [.. section.Find("files")?.Texts("file").Select(file => file.Text) ?? []],
             Forecast = ForecastReader.Read(section),
+            MaxStations = ReadVectorized(section),
+            UsesNumPy = section.Find("arrays")?.Choice(("lists", false), ("numpy", true)) ?? false,
+            HistoryMs = section.Find("history")?.Duration(),
         };
+        module = module with { Handler = HandlerOf(module) };
+        section.Forbid("arrays", module is { UsesNumPy: true, Code: not { Language: ModuleLanguage.Python } },
+            "applies only to a module whose \"code\" is Python");
         section.Forbid("coalesce", span is not null, "is not allowed with a \"window\" trigger, because each event-time window has its own call");
-        section.Forbid("python", module.Code is not { Language: ModuleLanguage.Python }, "applies only to a module whose \"code\" is Python");
-        section.Forbid("settings", module.Code is null && !section.Has("code"),
+        section.Forbid("python", module.Code?.Language != ModuleLanguage.Python && module.Batch.HandlerCode?.Language != ModuleLanguage.Python,
+            "applies only to a module whose \"code\" is Python");
+        section.Forbid("settings", module.Code is null && !section.Has("code") && module.Batch.HandlerCode is null,
             "applies only to a module with \"code\". This module is provided by the node or by the application that embeds it");
         var (dependsOn, notAwaited) = ReadDependencies(section);
         var draft = new ModuleDraft(section, module)
@@ -125,6 +132,32 @@ internal static class ModuleReader
         if (value.TryString(out var text) && ModuleCode.TryParse(text) is { } code) return code;
         value.Reject($"must be {ModuleCode.Form}");
         return null;
+    }
+
+    private static int ReadVectorized(ConfigurationObject section)
+    {
+        if (section.Find("vectorized") is not { } value) return 0;
+        if (value.Kind != JsonValueKind.Object) return value.Flag() == true ? DefaultMaxStations : 0;
+        var options = value.Section()!;
+        var maxStations = (int)(options.Find("maxStations")?.Integer(1, MaxStationsMax) ?? DefaultMaxStations);
+        options.Close();
+        return maxStations;
+    }
+
+    // Module names contain no dot, so the handler's name is unique.
+    private static ModuleConfiguration? HandlerOf(ModuleConfiguration module) => !module.Batch.HasHandler ? null : module with
+    {
+        Name = $"{module.Name}.handler", HandlerOf = module.Name, Code = module.Batch.HandlerCode, Batch = new BatchConfiguration { Kind = BatchKind.None },
+        Forecast = null, MaxStations = 0, UsesNumPy = false, HistoryMs = null,
+    };
+
+    private static (bool HasHandler, ModuleCode? Code) ReadHandler(ConfigurationObject batch)
+    {
+        if (batch.Find("handler") is not { } value) return (false, null);
+        if (value.Kind is JsonValueKind.True or JsonValueKind.False) return (value.Kind == JsonValueKind.True, null);
+        if (value.TryString(out var text) && ModuleCode.TryParse(text) is { } code) return (true, code);
+        value.Reject($"must be {ModuleCode.Form}, or true for a handler that the embedding application registers");
+        return (false, null);
     }
 
     private static string? ReadSettings(ConfigurationObject section)
@@ -259,8 +292,11 @@ internal static class ModuleReader
 
         var batch = value.Section()!;
         var defaults = new BatchConfiguration();
+        var (hasHandler, handlerCode) = ReadHandler(batch);
         var read = defaults with
         {
+            HasHandler = hasHandler,
+            HandlerCode = handlerCode,
             Kind = batch.Find("kind")?.Choice(kinds) ?? defaults.Kind,
             LengthMs = batch.Find("length")?.Duration() ?? 0,
             LatenessMs = batch.Find("lateness")?.Duration(zeroAllowed: true) ?? 0,
@@ -275,7 +311,7 @@ internal static class ModuleReader
             batch.Forbid(key, read.Kind != BatchKind.Window, "applies only to a batch of kind \"window\"");
         }
 
-        foreach (var key in (string[])["deadline", "completeAt", "retention"])
+        foreach (var key in (string[])["deadline", "completeAt", "retention", "handler"])
         {
             batch.Forbid(key, read.Kind == BatchKind.None, "does not apply to a batch of kind \"none\", which sends each result as its own record");
         }

@@ -52,6 +52,10 @@ internal sealed record PipelineConfiguration
     /// <summary>All modules by name, in the file's order.</summary>
     public required IReadOnlyDictionary<string, ModuleConfiguration> Modules { get; init; }
 
+    /// <summary>The batch handlers of the enabled modules.</summary>
+    public IEnumerable<ModuleConfiguration> Handlers =>
+        Modules.Values.Where(module => module.Enabled).Select(module => module.Handler).OfType<ModuleConfiguration>();
+
     /// <summary>The code tables by name. Each table maps codes to their assumed meaning, such as the tariff kinds of <c>feeNo</c>.</summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> CodeTables { get; init; } =
         new Dictionary<string, IReadOnlyDictionary<string, string>>();
@@ -473,6 +477,12 @@ internal sealed record BatchConfiguration
     /// it has ended.
     /// </summary>
     public long RetentionMs { get; init; } = 600_000;
+
+    /// <summary>True if a handler turns the results of each batch into the upload's value.</summary>
+    public bool HasHandler { get; init; }
+
+    /// <summary>The location of the handler's code. Null if there is no handler, or if the embedding application registers it.</summary>
+    public ModuleCode? HandlerCode { get; init; }
 }
 
 /// <summary>The tumbling event-time windows (spans) of a module that is called once per window. Durations are in milliseconds.</summary>
@@ -546,6 +556,21 @@ internal sealed record ModuleConfiguration
 
     /// <summary>Set if the module's result is a forecast that can be labelled and scored.</summary>
     public ForecastConfiguration? Forecast { get; init; }
+
+    /// <summary>The maximum number of stations in one call of a vectorized module. 0 if the module takes one station per call.</summary>
+    public int MaxStations { get; init; }
+
+    /// <summary>True if the Python code receives numeric series as NumPy arrays.</summary>
+    public bool UsesNumPy { get; init; }
+
+    /// <summary>How long each station's results are kept in the result history. Null if they are not kept.</summary>
+    public long? HistoryMs { get; init; }
+
+    /// <summary>The configuration under which the module's batch handler is loaded and called. Null if the module has no handler.</summary>
+    public ModuleConfiguration? Handler { get; init; }
+
+    /// <summary>Set if this configuration describes the batch handler of the named module.</summary>
+    public string? HandlerOf { get; init; }
 
     /// <summary>The topics whose entries are collected into the module's event-time windows. Empty if the module has no window trigger.</summary>
     public IReadOnlyList<string> SpanTopics => Span is null ? [] : TriggerTopics ?? Topics;
