@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
@@ -14,7 +15,7 @@ using Analytics.Actors.Node.Membership;
 namespace Analytics.Actors.Node.Hosting;
 
 /// <summary>Implements the interfaces of the HTTP and gRPC handlers on top of a host, and supplies the values that apply during startup.</summary>
-internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, IClusterAccess, IAdminAccess, INodeStatus
+internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, IClusterAccess, IAdminAccess, IHistoryAccess, INodeStatus
 {
     private readonly NodeContext context = host.Context;
 
@@ -36,6 +37,8 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
     public IReadOnlyList<MemberView> Members => host.Connections?.Membership.Members ?? [];
 
     public AdminServices? Admin => host.Running?.Admin;
+
+    public IResultHistory? History => null;
 
     public string? FailureReason => host.FailureReason;
     public bool WasReady => host.WasReady;

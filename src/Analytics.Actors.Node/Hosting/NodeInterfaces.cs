@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
@@ -93,6 +94,13 @@ internal interface IAdminAccess : INodeInfo
 {
     /// <summary>Null during startup.</summary>
     AdminServices? Admin { get; }
+}
+
+/// <summary>Access to the past results of stations.</summary>
+internal interface IHistoryAccess : INodeInfo
+{
+    /// <summary>Null during startup, and if no module of the pipeline keeps a history.</summary>
+    IResultHistory? History { get; }
 }
 
 /// <summary>The facts from which the health of a node is derived.</summary>
