@@ -175,6 +175,7 @@ internal sealed class Batch(PendingBatch opening, string module)
             member.IsUploaded = false;
             member.IsKept = answer.Kept;
             member.Version = answer.Version;
+            member.ForecastStartMs = answer.HasForecastStartMs ? answer.ForecastStartMs : null;
             if (answer.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, answer.PipelineVersion);
         }
 
@@ -276,6 +277,7 @@ internal sealed class Batch(PendingBatch opening, string module)
             (member.Outcome, member.Result, member.Reason, member.IsUploaded, member.IsKept) =
                 ((Outcome)saved.Outcome, saved.Result, saved.Reason, saved.Told, saved.Kept);
             member.Version = saved.HasVersion ? saved.Version : state.Version;
+            member.ForecastStartMs = saved.HasForecastStartMs ? saved.ForecastStartMs : null;
         }
 
         if (state.ManifestSeen) Begin(state.OpenedMs, state.DeadlineMs);
@@ -301,12 +303,17 @@ internal sealed class Batch(PendingBatch opening, string module)
     {
         string? version = null;
         List<KeyValuePair<string, string>>? others = null;
+        long? startMs = null;
+        List<KeyValuePair<string, long?>>? otherStarts = null;
         foreach (var member in expected)
         {
-            if (member.HasResult && member.Version != (version ??= member.Version)) (others ??= []).Add(KeyValuePair.Create(member.Station, member.Version));
+            if (!member.HasResult) continue;
+            if (version is null) startMs = member.ForecastStartMs;
+            if (member.Version != (version ??= member.Version)) (others ??= []).Add(KeyValuePair.Create(member.Station, member.Version));
+            if (member.ForecastStartMs != startMs) (otherStarts ??= []).Add(KeyValuePair.Create(member.Station, member.ForecastStartMs));
         }
 
-        return new Provenance(version, PipelineVersion, RecordMs) { OtherVersions = others };
+        return new Provenance(version, PipelineVersion, RecordMs) { OtherVersions = others, ForecastStartMs = startMs, OtherForecastStarts = otherStarts };
     }
 
     private void DeleteTail(List<EntityState> rows)
@@ -395,6 +402,9 @@ internal sealed class BatchMember(string station)
 
     /// <summary>The version of the module that computed <see cref="Result"/>; empty if it is unknown.</summary>
     public string Version { get; internal set; } = "";
+
+    /// <summary>The start of the first period of the forecast in <see cref="Result"/>, in Unix milliseconds; null if there is none.</summary>
+    public long? ForecastStartMs { get; internal set; }
 
     /// <summary>True if the member holds a result that no upload has reported.</summary>
     public bool HasResult => Outcome == Outcome.Result && !IsUploaded;

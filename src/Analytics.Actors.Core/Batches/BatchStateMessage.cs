@@ -38,6 +38,7 @@ internal static class BatchStateMessage
             if (member.HasResult) state.Version = version ??= member.Version;
             if (member.Reported > 0) state.Answers.Add(ToMessage(member));
             if (member.HasResult && member.Version != version) state.Answers[^1].Version = member.Version;
+            if (member is { HasResult: true, ForecastStartMs: { } startMs }) state.Answers[^1].ForecastStartMs = startMs;
             if (member.Announced == 0) continue;
             state.Expected.Add(member.Station);
             if (batch.WindowStartMs is not null) state.Announced.Add(member.Announced);

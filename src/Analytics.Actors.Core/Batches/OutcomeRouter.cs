@@ -25,7 +25,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
     /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error.</summary>
     public void Route(
         string station, string module, in PendingBatch debt, Outcome outcome, ReadOnlyMemory<byte> result, string reason, int attempt, long nowMs,
-        CompletedCall? call = null, string? version = null)
+        CompletedCall? call = null, string? version = null, long? forecastStartMs = null)
     {
         if (IsTooLarge(result))
         {
@@ -55,6 +55,7 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         };
         if (outcome != Outcome.Nothing) answer.PipelineVersion = PipelineVersion;
         if (outcome == Outcome.Result) answer.Version = version ?? "";
+        if (outcome == Outcome.Result && forecastStartMs is { } firstPeriod) answer.ForecastStartMs = firstPeriod;
         if (debt.WindowStartMs is { } start) answer.WindowStartMs = start;
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, debt.BatchId, outcome, reason, attempt, call));
         var to = debt.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;

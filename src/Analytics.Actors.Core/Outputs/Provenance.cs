@@ -8,4 +8,10 @@ internal readonly record struct Provenance(string? Version, long? PipelineVersio
 {
     /// <summary>The stations whose results have another module version than <see cref="Version"/>, with their versions; null if there are none.</summary>
     public IReadOnlyList<KeyValuePair<string, string>>? OtherVersions { get; init; }
+
+    /// <summary>The start of the first forecast period of the upload's first result, in Unix milliseconds; null if that result is no forecast.</summary>
+    public long? ForecastStartMs { get; init; }
+
+    /// <summary>The stations whose forecasts do not start at <see cref="ForecastStartMs"/>, with their starts; null if there are none.</summary>
+    public IReadOnlyList<KeyValuePair<string, long?>>? OtherForecastStarts { get; init; }
 }

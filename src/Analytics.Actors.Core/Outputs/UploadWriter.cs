@@ -56,7 +56,7 @@ internal static class UploadWriter
         return item.ToArray();
     }
 
-    // Writes version, versions (only if the results have several), pipeline_version and record_timestamp (s).
+    // Writes version, versions (only if the results have several), the forecast starts, pipeline_version and record_timestamp (s).
     private static PooledBuffer Write(in Provenance provenance, PooledBuffer json)
     {
         WriteVersion(provenance.Version, json.Add(",\"version\":"u8));
@@ -67,11 +67,29 @@ internal static class UploadWriter
             json.Add("}"u8);
         }
 
+        WriteForecastStarts(provenance, json);
         json.Add(",\"pipeline_version\":"u8);
         if (provenance.PipelineVersion is { } number) json.AddNumber(number);
         else json.Add("null"u8);
         json.Add(",\"record_timestamp\":"u8);
         return provenance.RecordMs > 0 ? json.AddNumber(provenance.RecordMs / 1000.0) : json.Add("null"u8);
+    }
+
+    // Writes forecast_start (s) if a result is a forecast, and forecast_starts if the results have several starts.
+    private static void WriteForecastStarts(in Provenance provenance, PooledBuffer json)
+    {
+        if (provenance is { ForecastStartMs: null, OtherForecastStarts: null }) return;
+        WriteSeconds(provenance.ForecastStartMs, json.Add(",\"forecast_start\":"u8));
+        if (provenance.OtherForecastStarts is not { } others) return;
+        json.Add(",\"forecast_starts\":{"u8);
+        for (var index = 0; index < others.Count; index++) WriteSeconds(others[index].Value, json.Separate(index).AddString(others[index].Key).Add(":"u8));
+        json.Add("}"u8);
+    }
+
+    private static void WriteSeconds(long? timeMs, PooledBuffer json)
+    {
+        if (timeMs is { } known) json.AddNumber(known / 1000.0);
+        else json.Add("null"u8);
     }
 
     private static void WriteVersion(string? version, PooledBuffer json)

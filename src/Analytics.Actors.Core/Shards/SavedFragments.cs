@@ -17,6 +17,7 @@ internal static class SavedFragments
         if (fragment.FilledPeriods is { } filled) saved.FilledPeriods = filled;
         if (forecast?.Topic != saved.Topic || fragment.FindMeasured(forecast.Of) is not { } series) return;
         saved.Measured = new MeasuredSeriesState { Name = forecast.Of, PeriodMs = series.PeriodMs, NewestMs = series.NewestMs };
+        saved.Measured.NextStartMs = series.NextStartMs;
         saved.Measured.Values.Capacity = series.Count;
         for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs) saved.Measured.Values.Add(series.At(periodMs));
     }
@@ -29,7 +30,10 @@ internal static class SavedFragments
         if (saved.Measured is not { } measured) return new FilledFragment(fields, saved.FilledPeriods);
         // Scoring compares positions on the axis and never converts them to times, so the time zone is not stored.
         var axis = new PeriodAxis(LocalClock.Utc, measured.PeriodMs);
-        var series = new MeasuredSeries(axis, measured.NewestMs, measured.Values.Count, GridColumn.Of([.. measured.Values], 1, null));
+        var series = new MeasuredSeries(axis, measured.NewestMs, measured.Values.Count, GridColumn.Of([.. measured.Values], 1, null))
+        {
+            RestoredNextStartMs = measured.HasNextStartMs ? measured.NextStartMs : null,
+        };
         var name = measured.Name;
         return new FilledFragment(fields, saved.FilledPeriods, wanted => wanted == name ? series : null);
     }

@@ -18,11 +18,12 @@ internal static class CallOutcomes
         switch (outcome.Kind)
         {
             case CallOutcomeKind.Result:
-                var provenance = new Provenance(outcome.Version, station.Context.Outcomes.PipelineVersion, trigger.RecordMs);
+                var startMs = StationForecast.StartOf(module, trigger);
+                var provenance = new Provenance(outcome.Version, station.Context.Outcomes.PipelineVersion, trigger.RecordMs) { ForecastStartMs = startMs };
                 var alone = isAlone ? station.Context.Outputs.Upload(
                     module.OutputTopic, station.Id, UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
                     trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", nowMs, trigger.Traces) : null;
-                Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version);
+                Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version, startMs);
                 return alone;
             case CallOutcomeKind.Nothing:
                 var reason = outcome.Reason.Length > 0 ? outcome.Reason : CallOutcome.NoReason;
@@ -55,11 +56,13 @@ internal static class CallOutcomes
     }
 
     private static void Report(
-        Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs, string? version = null)
+        Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs, string? version = null,
+        long? forecastStartMs = null)
     {
         var (outputs, outcomes) = (station.Context.Outputs, station.Context.Outcomes);
         CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
-        foreach (var debt in trigger.Batches) outcomes.Route(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call, version);
+        foreach (var debt in trigger.Batches)
+            outcomes.Route(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs);
         if (trigger.Batches.Count == 0) outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }
 }

@@ -34,7 +34,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     public static void Add(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, long nowMs)
     {
         var own = Of(station, module);
-        if (own.BasisOf(trigger) is not { } basis || ForecastValues.Read(outcome.Json.Span, own.forecast) is not { } values) return;
+        if (BasisOf(own.forecast, trigger) is not { } basis || ForecastValues.Read(outcome.Json.Span, own.forecast) is not { } values) return;
         if (station.FindWindow(own.forecast.Topic) is { HasInput: true } window) own.Observe(window);
         own.Score(station, ForecastLedger.OriginOf(basis));
         var version = outcome.Version ?? "";
@@ -43,6 +43,10 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
         own.Ledger.Add(basis, values);
         own.Score(station, own.PendingOrigin(station));
     }
+
+    /// <summary>Returns the start of the first period of a call's forecast, or null if the module makes no forecast or its input lacks the grid.</summary>
+    public static long? StartOf(ModuleConfiguration module, Trigger trigger) =>
+        module.Forecast is { } declared ? BasisOf(declared, trigger)?.NextStartMs : null;
 
     /// <summary>Deletes the ledgers of a station that has lost all data, so that no row outlives the station.</summary>
     public static void Clear(StationForecast[] all)
@@ -95,11 +99,11 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     {
         if (!station.Queues.TryGetValue(Module, out var queue) || queue.Count == 0) return long.MaxValue;
         foreach (var trigger in queue.All)
-            if (BasisOf(trigger) is { } basis) return ForecastLedger.OriginOf(basis);
+            if (BasisOf(forecast, trigger) is { } basis) return ForecastLedger.OriginOf(basis);
         return long.MaxValue;
     }
 
-    private MeasuredSeries? BasisOf(Trigger trigger)
+    private static MeasuredSeries? BasisOf(ForecastConfiguration forecast, Trigger trigger)
     {
         foreach (ref readonly var topic in (trigger.Captured?.Topics ?? trigger.Pinned).AsSpan())
         {

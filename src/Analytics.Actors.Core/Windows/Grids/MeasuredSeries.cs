@@ -15,6 +15,12 @@ internal sealed class MeasuredSeries(PeriodAxis axis, long newestMs, int count, 
     public long NewestMs => newestMs;
     public long OldestMs => newestMs - (count - 1) * PeriodMs;
 
+    /// <summary>The start of the period after the newest one, in Unix milliseconds. A forecast begins with that period.</summary>
+    public long NextStartMs => RestoredNextStartMs ?? axis.UtcMs(newestMs + PeriodMs);
+
+    /// <summary>Replaces <see cref="NextStartMs"/> for a series from a checkpoint, whose axis has no time zone.</summary>
+    public long? RestoredNextStartMs { get; init; }
+
     /// <summary>Returns the measured value of a period. Returns NaN if the period has none or lies outside the window.</summary>
     public double At(long periodMs)
     {
