@@ -164,3 +164,30 @@ tests:
             exp_annotations:
               summary: "worse: the forecast error of the last day is 150% of the error of yesterday's values"
               command: analytics modules list
+
+  - name: the result history falls behind while its database is down
+    interval: 1m
+    input_series:
+      - { series: 'data_analysis_history_lag_seconds{job="analytics", instance="a", topic="STUCK"}', values: 0+60x40 }
+      - { series: 'data_analysis_history_lag_seconds{job="analytics", instance="a", topic="CURRENT"}', values: 2x40 }
+      - { series: 'data_analysis_history_errors_total{job="analytics", instance="a", operation="store"}', values: 0+4x40 }
+      # A single failure, as during a failover, must not raise an alert.
+      - { series: 'data_analysis_history_errors_total{job="analytics", instance="a", operation="read"}', values: 0x10 1x30 }
+    alert_rule_test:
+      - alertname: AnalyticsHistoryBehind
+        eval_time: 15m
+        exp_alerts: []
+      - alertname: AnalyticsHistoryBehind
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { job: analytics, topic: STUCK, severity: ticket }
+            exp_annotations:
+              summary: "STUCK: the result history is 30m 0s behind"
+              command: analytics cluster status
+      - alertname: AnalyticsHistoryFails
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels: { job: analytics, operation: store, severity: ticket }
+            exp_annotations:
+              summary: "The result history keeps failing in the operation store"
+              command: analytics cluster status

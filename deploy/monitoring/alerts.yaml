@@ -89,6 +89,23 @@ groups:
           summary: "{{ $labels.module }}: the forecast error of the last day is {{ $value | humanizePercentage }} of the error of yesterday's values"
           command: analytics modules list
 
+      # Results are uploaded meanwhile. They are lost to the history only if Kafka's retention removes them first.
+      - alert: AnalyticsHistoryBehind
+        expr: max by (job, topic) (data_analysis_history_lag_seconds{job="analytics"}) > 600
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.topic }}: the result history is {{ $value | humanizeDuration }} behind"
+          command: analytics cluster status
+
+      - alert: AnalyticsHistoryFails
+        expr: sum by (job, operation) (increase(data_analysis_history_errors_total{job="analytics"}[10m])) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The result history keeps failing in the operation {{ $labels.operation }}"
+          command: analytics cluster status
+
       - alert: AnalyticsCheckpointFails
         expr: sum by (job, instance) (rate(data_analysis_checkpoint_failures_total{job="analytics", outcome!="fenced"}[5m])) > 0
         for: 2m

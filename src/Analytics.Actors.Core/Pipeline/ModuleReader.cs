@@ -80,6 +80,12 @@ internal static class ModuleReader
             HistoryMs = section.Find("history")?.Duration(),
         };
         module = module with { Handler = HandlerOf(module) };
+        if (module is { HistoryMs: not null, Batch.HasHandler: true })
+        {
+            section.Find("history")!.Warn("keeps only what the batch handler returns in the form of an upload: an object with \"module\", \"batch_id\" "
+                + "and \"stations\", where each result has its \"station_id\". The history skips any other value");
+        }
+
         section.Forbid("arrays", module is { UsesNumPy: true, Code: not { Language: ModuleLanguage.Python } },
             "applies only to a module whose \"code\" is Python");
         section.Forbid("coalesce", span is not null, "is not allowed with a \"window\" trigger, because each event-time window has its own call");

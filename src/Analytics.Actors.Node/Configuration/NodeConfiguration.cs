@@ -93,7 +93,8 @@ internal static class NodeConfiguration
         Overrides = overrides,
         UsesEnvironment = knowsVariables,
         // A store's URL that cannot be read may hold its password anywhere.
-        IsSecret = path => Secrets.IsSecret(path) || path.Equals("store.url", StringComparison.OrdinalIgnoreCase),
+        IsSecret = path => Secrets.IsSecret(path) || path.Equals("store.url", StringComparison.OrdinalIgnoreCase)
+            || path.Equals("history.url", StringComparison.OrdinalIgnoreCase),
         Mask = Secrets.MaskInside,
     };
 

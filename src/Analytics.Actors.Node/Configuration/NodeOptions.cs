@@ -42,6 +42,9 @@ internal sealed record NodeOptions
     /// <summary>What becomes of a shard whose internal log is not the one that it had read. Stop: it is not run until its position is set.</summary>
     public StartPosition InternalOutOfRange { get; init; } = new(StartKind.Stop);
     public required StoreOptions Store { get; init; }
+
+    /// <summary>The database of the result history, or null for the default: the store's PostgreSQL database, or a file beside its SQLite file.</summary>
+    public StoreOptions? History { get; init; }
     public CheckpointOptions Checkpoint { get; init; } = new();
     public CommitOptions Commit { get; init; } = new();
     public LimitOptions Limits { get; init; } = new();
@@ -98,7 +101,8 @@ internal sealed record NodeOptions
             .. Kafka.Describe(),
             ("shards", Text(Shards)), ("maxRecordBytes", Text(MaxRecordBytes)), ("maxTimestampAheadSeconds", Text(MaxTimestampAhead.TotalSeconds)),
             ("internalOutOfRange", InternalOutOfRange.Kind.ToString().ToLowerInvariant()),
-            .. Store.Describe(), .. Checkpoint.Describe(), .. Commit.Describe(), .. Limits.Describe(), .. DeadLetters.Describe(),
+            .. Store.Describe(), .. History?.Describe("history") ?? [],
+            .. Checkpoint.Describe(), .. Commit.Describe(), .. Limits.Describe(), .. DeadLetters.Describe(),
             .. Pools.Select(pool =>
                 ($"pools.{pool.Key}",
                     Workers.TryGetValue(pool.Key, out var limits) ? $"{limits.Processes} processes x {limits.Threads} threads" : Text(pool.Value))),
@@ -167,6 +171,7 @@ internal sealed record NodeOptions
             Telemetry = TelemetryOptions.Read(root.Section("telemetry")),
             StopDeadline = TimeSpan.FromSeconds(root.Find("stopDeadlineSeconds")?.Number(0.1, 3_600) ?? 30),
         };
+        options = options with { History = StoreOptions.ReadHistory(root.Section("history"), options.Store) };
         root.Close();
         return options;
     }

@@ -26,27 +26,48 @@ internal sealed record StoreOptions
 
     internal static StoreOptions Read(ConfigurationObject section)
     {
+        if (ReadOptional(section, "store") is { } options) return options;
+        section.ReportMissing("path",
+            $"must be the path of a SQLite file (or set \"store.url\"{(section.UsesEnvironment ? " or DATABASE_URL" : "")} for PostgreSQL)");
+        return new StoreOptions();
+    }
+
+    /// <summary>Reads the database of the result history. Returns null if the section names none.</summary>
+    internal static StoreOptions? ReadHistory(ConfigurationObject section, StoreOptions store)
+    {
+        var history = ReadOptional(section, "history");
+        if (history?.Path is not { } file) return history;
+        var given = new[] { section.Find("path"), section.Find("url") }.OfType<ConfigurationValue>().MaxBy(Rank)!;
+        if (store.Url is not null)
+            given.Reject("cannot be a SQLite file while the store is PostgreSQL, because all nodes must share the history. Name a PostgreSQL database");
+        else if (store.Path is { } storeFile && IsSameFile(file, storeFile))
+            given.Reject("must differ from the store's file, because writes to the history would block checkpoints");
+        return history;
+    }
+
+    internal IEnumerable<(string Path, string Value)> Describe(string section = "store") =>
+        Path is not null ? [($"{section}.path", Path)] : [($"{section}.url", DescribeUrl(Url ?? ""))];
+
+    private static bool IsSameFile(string first, string second) =>
+        !first.Contains('\0') && !second.Contains('\0') && System.IO.Path.GetFullPath(first) == System.IO.Path.GetFullPath(second);
+
+    private static StoreOptions? ReadOptional(ConfigurationObject section, string name)
+    {
         var path = section.Find("path");
         var url = section.Find("url");
         section.Close();
         if (path is not null && url is not null)
         {
             // An override replaces the database of the configuration file, even if one is SQLite and the other PostgreSQL.
-            if (Rank(path) == Rank(url)) url.Reject("cannot be combined with \"store.path\". Remove one of them");
+            if (Rank(path) == Rank(url)) url.Reject($"cannot be combined with \"{name}.path\". Remove one of them");
             else if (Rank(path) > Rank(url)) url = null;
             else path = null;
         }
 
         if (path?.Text("the path of a SQLite file", lengthMax: 4096) is { } file) return new StoreOptions { Path = file };
         if (url?.Text(UrlForm, lengthMax: 4096) is { } text) return ReadUrl(url, text);
-        if (path is null && url is null)
-            section.ReportMissing("path",
-                $"must be the path of a SQLite file (or set \"store.url\"{(section.UsesEnvironment ? " or DATABASE_URL" : "")} for PostgreSQL)");
-        return new StoreOptions();
+        return path is null && url is null ? null : new StoreOptions();
     }
-
-    internal IEnumerable<(string Path, string Value)> Describe() =>
-        Path is not null ? [("store.path", Path)] : [("store.url", DescribeUrl(Url ?? ""))];
 
     private static StoreOptions ReadUrl(ConfigurationValue value, string text)
     {

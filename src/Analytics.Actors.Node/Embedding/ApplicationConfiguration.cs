@@ -22,9 +22,11 @@ internal static class ApplicationConfiguration
                 new ConfigurationOverride(setting.Key, setting.Value, $"{nameof(AnalyticsOptions)}.{nameof(AnalyticsOptions.Settings)}", CodeRank)));
         var file = options.File is null ? null : Path.GetFullPath(Path.Combine(contentRoot, options.File));
         var reading = NodeConfiguration.ReadEmbedded(file, $"configuration section {options.Section}", environment.ApplicationName, contentRoot, given);
-        return reading.Options is { Store.Path: { } store } read
-            ? reading with { Options = read with { Store = read.Store with { Path = Path.Combine(contentRoot, store) } } }
+        return reading.Options is { } read
+            ? reading with { Options = read with { Store = InContentRoot(read.Store), History = read.History is { } history ? InContentRoot(history) : null } }
             : reading;
+
+        StoreOptions InContentRoot(StoreOptions database) => database.Path is { } path ? database with { Path = Path.Combine(contentRoot, path) } : database;
     }
 
     private static void Add(IConfigurationSection section, string path, List<ConfigurationOverride> given)

@@ -119,6 +119,7 @@ internal sealed class NodeMetrics : IDisposable
         pendingSeconds = meter.CreateGauge<double>("data_analysis_owed_seconds", null, "Age in seconds of the oldest pending module call.");
 
         Forecasts = new ForecastMetrics(meter);
+        History = new HistoryMetrics(meter);
 
         checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
         checkpointBytes = Numbers("data_analysis_checkpoint_bytes", "Size of each checkpoint commit in bytes.", ByteBuckets);
@@ -143,6 +144,8 @@ internal sealed class NodeMetrics : IDisposable
     public PrometheusText Text { get; }
 
     public ForecastMetrics Forecasts { get; }
+
+    public HistoryMetrics History { get; }
 
     // What views show, since the start of the process; a reader may see them a moment apart. Each dictionary is a copy of its moment: who asks it for
     // many things takes it once.

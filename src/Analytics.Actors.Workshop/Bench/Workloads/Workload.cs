@@ -73,6 +73,8 @@ internal abstract class Workload(int stations, WorkloadOptions options)
         var pipeline = JsonNode.Parse(File.ReadAllBytes(path), documentOptions: readers)!.AsObject();
         Keep(pipeline["topics"]!.AsObject(), topics);
         Keep(pipeline["modules"]!.AsObject(), modules);
+        // A workload measures processing. Storing its results would be additional work for the same processors.
+        foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!.AsObject().Remove("history");
         foreach (var (_, topic) in pipeline["topics"]!.AsObject())
         {
             // Of a benchmark every record counts, from the first.
