@@ -35,11 +35,18 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>The reason of an enabled module for which there is no code: neither a built-in one nor the user's.</summary>
     public const string NoCode = "no-code";
 
+    /// <summary>The reason why a batch handler without code cannot run.</summary>
+    public const string NoHandler = "no batch handler is registered for the module. Register an IBatchHandler service, or set batch.handler to its code";
+
     /// <summary>The reason that is reported for a module that returned no result and gave no reason.</summary>
     public const string NoReason = "the module returned no result";
 
     /// <summary>What such a module answers: nothing, since no result may be invented for it, and to try it again would not help.</summary>
     public static CallOutcome WithoutCode { get; } = new(CallOutcomeKind.Nothing, default, NoCode);
+
+    /// <summary>Returns the outcome of a call for which there is no code. A handler call fails, so that its results become a dead letter.</summary>
+    public static CallOutcome WithoutCodeFor(ModuleCall call) =>
+        call.Module.HandlerOf is null ? WithoutCode : new CallOutcome(CallOutcomeKind.Error, default, NoHandler);
 
     /// <summary>What a module returned, or why that is no result.</summary>
     public static CallOutcome Of(ModuleResult result)

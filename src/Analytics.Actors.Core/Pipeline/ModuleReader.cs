@@ -79,6 +79,7 @@ internal static class ModuleReader
             UsesNumPy = section.Find("arrays")?.Choice(("lists", false), ("numpy", true)) ?? false,
             HistoryMs = section.Find("history")?.Duration(),
         };
+        module = module with { SharesSettings = module is { Settings: not null, Code: not null, Batch.HandlerCode: not null } };
         module = module with { Handler = HandlerOf(module) };
         if (module is { HistoryMs: not null, Batch.HasHandler: true })
         {
@@ -155,6 +156,9 @@ internal static class ModuleReader
     {
         Name = $"{module.Name}.handler", HandlerOf = module.Name, Code = module.Batch.HandlerCode, Batch = new BatchConfiguration { Kind = BatchKind.None },
         Forecast = null, MaxStations = 0, UsesNumPy = false, HistoryMs = null,
+        SharesFile = module.Code is { } code && code.Location == module.Batch.HandlerCode?.Location,
+        // The paths are relative to the module's code, and describe the module's version.
+        Files = module.Code is null ? module.Files : [],
     };
 
     private static (bool HasHandler, ModuleCode? Code) ReadHandler(ConfigurationObject batch)

@@ -572,6 +572,12 @@ internal sealed record ModuleConfiguration
     /// <summary>Set if this configuration describes the batch handler of the named module.</summary>
     public string? HandlerOf { get; init; }
 
+    /// <summary>True if both a module's code and its handler's code read <see cref="Settings"/>. Each ignores the keys that it does not declare.</summary>
+    public bool SharesSettings { get; init; }
+
+    /// <summary>True if this configuration describes a batch handler whose code is in the same file as its module's code.</summary>
+    public bool SharesFile { get; init; }
+
     /// <summary>The topics whose entries are collected into the module's event-time windows. Empty if the module has no window trigger.</summary>
     public IReadOnlyList<string> SpanTopics => Span is null ? [] : TriggerTopics ?? Topics;
 

@@ -5,6 +5,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.LogEvents;
+using Analytics.Actors.Node.Modules;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -41,10 +42,10 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     /// <param name="modules">All that the application has registered.</param>
     public AnalyticsService(
         IOptions<AnalyticsOptions> options, IEnumerable<IModule> modules, IOptions<HostOptions> host, IHostApplicationLifetime lifetime, ILoggerFactory logging,
-        IServiceProvider services)
+        IServiceProvider services, IEnumerable<IBatchHandler> handlers)
     {
         (this.options, this.host, this.lifetime, this.services) = (options.Value, host.Value, lifetime, services);
-        this.modules = [.. modules];
+        this.modules = [.. modules, .. handlers.Select(handler => new HandlerModule(handler))];
         this.logging = new ApplicationLogging(logging);
         logger = logging.CreateLogger("Analytics.Actors.Node");
     }
@@ -168,7 +169,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
             throw new BadArgumentsException(wrong.Message);
         }
 
-        foreach (var module in modules.Where(module => !node.Host.Pipeline.Modules.ContainsKey(module.Name)))
-            logger.ModuleNotDeclared(module.Name);
+        var declared = node.Host.Pipeline.Modules.Values.SelectMany(module => new[] { module.Name, module.Handler?.Name }).ToHashSet(StringComparer.Ordinal);
+        foreach (var module in modules.Where(module => !declared.Contains(module.Name))) logger.ModuleNotDeclared(module.Name);
     }
 }

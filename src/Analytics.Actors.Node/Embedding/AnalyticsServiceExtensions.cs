@@ -10,7 +10,8 @@ public static class AnalyticsServiceExtensions
 {
     /// <summary>
     /// Adds a node that starts and stops with the host and uses the application's logging. The node can call the built-in modules and every
-    /// <see cref="IModule"/> that is registered as a service. This method also adds a health check named "analytics" with the tag "ready".
+    /// <see cref="IModule"/> that is registered as a service. A module with <c>"batch": { "handler": true }</c> uses the
+    /// <see cref="IBatchHandler"/> service that has its name. This method also adds a health check named "analytics" with the tag "ready".
     /// </summary>
     /// <param name="configure">An optional callback that sets options in addition to the "Analytics" section of the application's
     /// configuration.</param>

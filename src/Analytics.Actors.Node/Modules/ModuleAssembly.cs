@@ -33,35 +33,25 @@ internal static class ModuleAssembly
     /// </summary>
     /// <param name="settings">A JSON object, or null if there are no settings.</param>
     /// <param name="tables">The pipeline's code tables. A declared setting that has the name of a table and no value receives that table.</param>
+    /// <param name="isHandler">True if the type must be an <see cref="IBatchHandler"/>.</param>
+    /// <param name="unused">Receives the settings that the type does not declare. If null, such a setting is an error.</param>
     /// <exception cref="ModuleLoadException">The file is not an assembly, the type does not exist, or the type rejects the settings.</exception>
     public static IModule Create(
-        string path, string typeName, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? tables = null) =>
+        string path, string typeName, string? settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>? tables = null,
+        bool isHandler = false, List<string>? unused = null) =>
         Load(path, assembly =>
     {
-        var modules = ModulesOf(assembly).ToList();
-        var type = modules.Find(candidate => candidate.FullName == typeName);
-        if (type is null)
-        {
-            if (assembly.GetType(typeName) is { } other)
-            {
-                var isHidden = typeof(IModule).IsAssignableFrom(other);
-                throw new ModuleLoadException(
-                    $"{typeName} {(isHidden ? "must be public and must not be abstract" : $"does not implement {typeof(IModule).FullName}")}");
-            }
-
-            var names = modules.Select(module => module.FullName!).ToList();
-            throw new ModuleLoadException(
-                $"{path} contains no type {typeName}{(names.Count == 0 ? " and no other module" : NearestName.Suggest(typeName, names))}");
-        }
-
+        var type = Find(assembly, path, typeName, isHandler);
         if (type.GetConstructors() is not [{ } constructor] || constructor.GetParameters().Length > 1)
             throw new ModuleLoadException($"{typeName} must have exactly one public constructor, with no parameters or with one parameter for its settings");
-        if (constructor.GetParameters() is not [{ } parameter])
-            return settings is null or "{}"
-                ? [(IModule)constructor.Invoke([])]
-                : throw new ModuleLoadException($"settings: {typeName} accepts no settings because its constructor has no parameter");
-        return [(IModule)constructor.Invoke(
-            [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>())])];
+        object[] arguments = [];
+        if (constructor.GetParameters() is [{ } parameter])
+            arguments = [Read(parameter.ParameterType, settings ?? "{}", tables ?? new Dictionary<string, IReadOnlyDictionary<string, string>>(), unused)];
+        else if (unused is not null) unused.AddRange(JsonNode.Parse(settings ?? "{}")!.AsObject().Select(setting => setting.Key));
+        else if (settings is not (null or "{}"))
+            throw new ModuleLoadException($"settings: {typeName} accepts no settings because its constructor has no parameter");
+        var created = constructor.Invoke(arguments);
+        return [isHandler ? new HandlerModule((IBatchHandler)created) : (IModule)created];
     })[0];
 
     /// <summary>Makes modules of an assembly in a context of its own, and says what is wrong in one line where that fails.</summary>
@@ -82,19 +72,40 @@ internal static class ModuleAssembly
     }
 
     /// <summary>The public types that are modules, in order of their names.</summary>
-    public static IEnumerable<Type> ModulesOf(Assembly assembly) => assembly.GetExportedTypes()
-        .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false } && typeof(IModule).IsAssignableFrom(type))
+    public static IEnumerable<Type> ModulesOf(Assembly assembly) => TypesOf(assembly, typeof(IModule));
+
+    private static IEnumerable<Type> TypesOf(Assembly assembly, Type contract) => assembly.GetExportedTypes()
+        .Where(type => type is { IsAbstract: false, ContainsGenericParameters: false } && contract.IsAssignableFrom(type))
         .OrderBy(type => type.FullName, StringComparer.Ordinal);
 
-    private static object Read(Type type, string settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables)
+    private static Type Find(Assembly assembly, string path, string typeName, bool isHandler)
+    {
+        var (contract, noun) = isHandler ? (typeof(IBatchHandler), "batch handler") : (typeof(IModule), "module");
+        var candidates = TypesOf(assembly, contract).ToList();
+        if (candidates.Find(candidate => candidate.FullName == typeName) is { } type) return type;
+        if (assembly.GetType(typeName) is { } other)
+        {
+            throw new ModuleLoadException(
+                $"{typeName} {(contract.IsAssignableFrom(other) ? "must be public and must not be abstract" : $"does not implement {contract.FullName}")}");
+        }
+
+        var names = candidates.ConvertAll(candidate => candidate.FullName!);
+        throw new ModuleLoadException(
+            $"{path} contains no type {typeName}{(names.Count == 0 ? $" and no other {noun}" : NearestName.Suggest(typeName, names))}");
+    }
+
+    private static object Read(Type type, string settings, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, List<string>? unused)
     {
         try
         {
             var given = JsonNode.Parse(settings)!.AsObject();
             var known = SettingsForm.GetTypeInfo(type).Properties.Select(property => property.Name).ToList();
-            var unknown = given.Select(member => member.Key).FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase));
-            if (unknown is not null && known.Count > 0)
-                throw new ModuleLoadException($"settings.{unknown}: unknown setting{NearestName.Suggest(unknown, known)}");
+            // A type without properties, such as a dictionary, accepts every key.
+            var unknown = given.Select(member => member.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
+            if (unknown is [var first, ..] && unused is null)
+                throw new ModuleLoadException($"settings.{first}: unknown setting{NearestName.Suggest(first, known)}");
+            unused?.AddRange(unknown);
+            foreach (var name in unknown) given.Remove(name);
             foreach (var (name, table) in tables.Where(table => known.Contains(table.Key) && !given.ContainsKey(table.Key)))
                 given[name] = JsonSerializer.SerializeToNode(table);
             return given.Deserialize(type, SettingsForm)!;

@@ -58,7 +58,8 @@ public sealed class ModuleCatalog
             throw new ArgumentException($"{module.GetType().FullName} has no name. Set Name to the name under which the pipeline declares the module.",
                 nameof(module));
         if (modules.ContainsKey(module.Name) && !builtIn.Remove(module.Name))
-            throw new ArgumentException($"Two modules are named \"{module.Name}\": {modules[module.Name].GetType().FullName} and {module.GetType().FullName}.",
+            throw new ArgumentException(
+                $"Two modules are named \"{module.Name}\": {HandlerModule.TypeOf(modules[module.Name]).FullName} and {HandlerModule.TypeOf(module).FullName}.",
                 nameof(module));
         modules[module.Name] = module;
         return this;

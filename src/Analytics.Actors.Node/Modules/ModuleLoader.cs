@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Modules;
 
 /// <summary>
-/// Loads the modules whose <c>code</c> is set in a pipeline. A module that is unchanged in a new pipeline version keeps running with its existing
-/// worker processes.
+/// Loads the modules and batch handlers whose code a pipeline names. A module that is unchanged in a new pipeline version keeps running with its
+/// existing worker processes.
 /// </summary>
 /// <param name="code">The code that the node allows.</param>
 /// <param name="limitsOf">Returns the worker limits of a pool.</param>
@@ -58,54 +58,57 @@ internal sealed class ModuleLoader(
     public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false)
     {
         if (prepares) DiscardPrepared(_ => true);
-        var problems = await Task.WhenAll(
-            WithCode(pipeline).Select(async module => (module.Name, Problem: await CheckAsync(module, pipeline.CodeTables, prepares).ConfigureAwait(false))))
-            .ConfigureAwait(false);
-        if (prepares && problems.Any(found => found.Problem is not null)) DiscardPrepared(_ => true);
-        return [.. problems.Where(found => found.Problem is not null).Select(found => (found.Name, found.Problem!))];
+        var loaded = (await Task.WhenAll(WithCode(pipeline).Select(async module =>
+            KeyValuePair.Create(module.Name, await CheckAsync(module, pipeline.CodeTables, prepares).ConfigureAwait(false)))).ConfigureAwait(false))
+            .ToDictionary(StringComparer.Ordinal);
+        List<(string Module, string Problem)> problems = [];
+        foreach (var module in WithCode(pipeline))
+        {
+            var (made, problem) = loaded[module.Name];
+            if (module is { SharesSettings: true, Handler: { } handler }) problem ??= SharedSettings.Check(made, loaded[handler.Name].Module);
+            if (problem is not null) problems.Add((module.Name, problem));
+        }
+
+        if (prepares && problems.Count > 0) DiscardPrepared(_ => true);
+        return problems;
     }
 
-    /// <summary>Takes up a module's code as its file has it now. What runs goes on until that has loaded, or for good where it does not.</summary>
-    /// <returns>Why it cannot be loaded; null: it is taken up by the next <see cref="Use"/>.</returns>
+    /// <summary>Loads a module and its batch handler from their current files. Both keep their previous code unless both can be loaded.</summary>
+    /// <returns>Why the code cannot be loaded, or null if the next <see cref="Use"/> returns the new code.</returns>
     public async Task<string?> ReloadAsync(string name)
     {
-        ModuleConfiguration module;
+        List<ModuleConfiguration> declared;
+        lock (gate) declared = [.. modules.Values.Select(entry => entry.Made).Where(module => (module.HandlerOf ?? module.Name) == name)];
+        if (declared.Count == 0) return "the module has no \"code\" in the pipeline, so there is nothing to reload";
+
+        // The operator receives the reason for a failure. It must not affect the health of the code that still runs.
+        var isLoaded = false;
+        var loaded = await Task.WhenAll(declared.Select(module => LoadAsync(module, codeTables, text =>
+        {
+            if (isLoaded) warn(text);
+        }))).ConfigureAwait(false);
+        var problem = declared.Zip(loaded, (module, one) => one.Problem is null || module.HandlerOf is null ? one.Problem : $"batch handler: {one.Problem}")
+            .FirstOrDefault(text => text is not null) ?? (loaded is [var first, var second] ? SharedSettings.Check(first.Module, second.Module) : null);
+        if (problem is not null)
+        {
+            foreach (var python in loaded.Select(one => one.Module).OfType<PythonModule>()) await python.DisposeAsync().ConfigureAwait(false);
+            return problem;
+        }
+
+        isLoaded = true;
         lock (gate)
         {
-            if (!modules.TryGetValue(name, out var known)) return "the module has no \"code\" in the pipeline, so there is nothing to reload";
-            module = known.Made;
-        }
-
-        try
-        {
-            // Who ordered it hears why it does not load; what runs is well meanwhile.
-            var isLoaded = false;
-            var made = await CreateAsync(module, codeTables, text =>
+            foreach (var (module, made) in declared.Zip(loaded.Select(one => one.Module!)))
             {
-                if (isLoaded) warn(text);
-            }).ConfigureAwait(false);
-            if (made is PythonModule python && await python.Workers.LoadAsync().ConfigureAwait(false) is { } problem)
-            {
-                await python.DisposeAsync().ConfigureAwait(false);
-                return problem;
-            }
-
-            isLoaded = true;
-            if (made is VersionedModule loaded) logger.ModuleAssemblyLoaded(name, loaded.Version);
-            lock (gate)
-            {
-                // Another version of the pipeline may have come meanwhile.
-                var isCurrent = modules.TryGetValue(name, out var now) && IsSame(now.Made, module);
+                if (made is VersionedModule versioned) logger.ModuleAssemblyLoaded(module.Name, versioned.Version);
+                // Another version of the pipeline may have been applied in the meantime.
+                var isCurrent = modules.TryGetValue(module.Name, out var now) && IsSame(now.Made, module);
                 Retire(isCurrent ? now.Module : made);
-                if (isCurrent) modules[name] = (module, made);
+                if (isCurrent) modules[module.Name] = (module, made);
             }
+        }
 
-            return null;
-        }
-        catch (ModuleLoadException wrong)
-        {
-            return wrong.Message;
-        }
+        return null;
     }
 
     public async ValueTask DisposeAsync()
@@ -123,7 +126,7 @@ internal sealed class ModuleLoader(
     }
 
     private static IEnumerable<ModuleConfiguration> WithCode(PipelineConfiguration pipeline) =>
-        pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null });
+        pipeline.Modules.Values.Concat(pipeline.Handlers).Where(module => module is { Enabled: true, Code: not null });
 
     private static bool IsSame(
         IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
@@ -131,37 +134,52 @@ internal sealed class ModuleLoader(
 
     // What its processes were told when they began.
     private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other) =>
-        (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files);
+        (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files)
+        && (one.SharesSettings, one.SharesFile) == (other.SharesSettings, other.SharesFile);
 
-    private async Task<string?> CheckAsync(ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool prepares)
+    private async Task<(IModule? Module, string? Problem)> CheckAsync(
+        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool prepares)
     {
-        bool isRunning;
+        IModule? running;
         lock (gate)
         {
-            isRunning = modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module) && IsSame(codeTables, tables)
-                && known.Module is PythonModule { Workers.Status: { Failure: null, Version: not null } };
+            running = modules.TryGetValue(module.Name, out var known) && IsSame(known.Made, module) && IsSame(codeTables, tables)
+                && known.Module is PythonModule { Workers.Status: { Failure: null, Version: not null } } ? known.Module : null;
         }
 
-        try
+        if (running is not null)
         {
-            if (isRunning)
+            try
             {
                 // The module keeps its processes, but it needs its data files to start another one.
                 if (module.Files.Count > 0) CodeFinder.FindDataFiles(module.Files, CodeFinder.FindFile(module.Code!, code).File, code);
-                return null;
+                return (running, null);
             }
+            catch (ModuleLoadException wrong)
+            {
+                return (null, wrong.Message);
+            }
+        }
 
-            var candidate = new PreparedModule(module, tables, warn);
-            candidate.Module = await CreateAsync(module, tables, candidate.Warn).ConfigureAwait(false);
-            var python = candidate.Module as PythonModule;
-            var problem = python is null ? null : await python.Workers.LoadAsync().ConfigureAwait(false);
-            if (prepares && problem is null) Keep(candidate);
-            else if (python is not null) await python.DisposeAsync().ConfigureAwait(false);
-            return problem;
+        var candidate = new PreparedModule(module, tables, warn);
+        (candidate.Module, var problem) = await LoadAsync(module, tables, candidate.Warn).ConfigureAwait(false);
+        if (prepares && problem is null) Keep(candidate);
+        else if (candidate.Module is PythonModule python) await python.DisposeAsync().ConfigureAwait(false);
+        return (candidate.Module, problem);
+    }
+
+    // The caller owns the module, even if there is a problem.
+    private async Task<(IModule? Module, string? Problem)> LoadAsync(
+        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> tell)
+    {
+        try
+        {
+            var made = await CreateAsync(module, tables, tell).ConfigureAwait(false);
+            return (made, made is PythonModule python ? await python.Workers.LoadAsync().ConfigureAwait(false) : null);
         }
         catch (ModuleLoadException wrong)
         {
-            return wrong.Message;
+            return (null, wrong.Message);
         }
     }
 
@@ -229,7 +247,8 @@ internal sealed class ModuleLoader(
 
         // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.
         var creation = Task.Factory.StartNew(
-            () => ModuleVersions.Create(module, files, () => ModuleAssembly.Create(file, module.Code.Name, settings, tables)),
+            () => ModuleVersions.Create(module, files,
+                unused => ModuleAssembly.Create(file, module.Code.Name, settings, tables, module.HandlerOf is not null, unused)),
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         try
         {

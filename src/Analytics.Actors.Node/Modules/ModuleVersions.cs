@@ -20,14 +20,19 @@ internal static class ModuleVersions
 
     /// <summary>Creates a C# module that has a declaration in the pipeline, and gives it a version.</summary>
     /// <param name="files">The paths of the data files by name.</param>
+    /// <param name="create">Receives the list for the settings that the code does not declare, or null if such a setting is an error.</param>
     /// <exception cref="ModuleLoadException">A file cannot be read, or it changed while the module was created.</exception>
-    public static VersionedModule Create(ModuleConfiguration declared, IReadOnlyDictionary<string, string> files, Func<IModule> create)
+    public static VersionedModule Create(ModuleConfiguration declared, IReadOnlyDictionary<string, string> files, Func<List<string>?, IModule> create)
     {
         var hashes = HashFiles(files);
-        var module = create();
+        List<string>? unused = declared.SharesSettings ? [] : null;
+        var module = create(unused);
         if (hashes.Zip(HashFiles(files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
             throw new ModuleLoadException($"files: {changed} changed while the module was loading. Try again when the file is complete");
-        return new VersionedModule(module, Hash([CodeOf(module), Declaration(declared), .. hashes.Select(file => $"{file.Name} {file.Hash}")]));
+        return new VersionedModule(module, Hash([CodeOf(module), Declaration(declared), .. hashes.Select(file => $"{file.Name} {file.Hash}")]))
+        {
+            UnusedSettings = unused ?? [],
+        };
     }
 
     /// <summary>Returns a module whose results have a version. A module that the application provides gets the version of its assembly.</summary>
@@ -44,7 +49,7 @@ internal static class ModuleVersions
     };
 
     // The compiler derives the module version id from the assembly's content. It identifies the loaded code, even if the file has been replaced.
-    private static string CodeOf(IModule module) => $"{module.GetType().Module.ModuleVersionId} {module.GetType()}";
+    private static string CodeOf(IModule module) => $"{HandlerModule.TypeOf(module).Module.ModuleVersionId} {HandlerModule.TypeOf(module)}";
 
     private static string Hash(IEnumerable<string> parts) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts))))[..Length];
@@ -80,6 +85,9 @@ internal sealed class VersionedModule(IModule module, string version) : IModule
     public string Name => module.Name;
 
     public string Version => version;
+
+    /// <summary>The keys of the settings that the module does not declare.</summary>
+    public IReadOnlyList<string> UnusedSettings { get; init; } = [];
 
     public async ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) =>
         await module.CallAsync(input, cancellation).ConfigureAwait(false) with { Version = version };

@@ -8,8 +8,10 @@ namespace Analytics.Actors.Node.Offline;
 /// <summary>Selects and runs the modules of an offline run.</summary>
 internal static class OfflineModules
 {
-    /// <summary>Returns the pipeline in which only these modules and the enabled modules whose results they read are enabled.</summary>
-    public static PipelineConfiguration Only(PipelineConfiguration pipeline, IEnumerable<string> modules)
+    /// <summary>
+    /// Returns the pipeline in which only these modules and the enabled modules whose results they read are enabled, without needless batch handlers.
+    /// </summary>
+    public static PipelineConfiguration Only(PipelineConfiguration pipeline, IReadOnlyCollection<string> modules)
     {
         var needed = modules.ToHashSet(StringComparer.Ordinal);
         for (var open = new Stack<string>(needed); open.TryPop(out var name);)
@@ -20,14 +22,27 @@ internal static class OfflineModules
 
         var selected = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
         foreach (var (name, module) in pipeline.Modules) selected.Add(name, module with { Enabled = needed.Contains(name) });
-        return pipeline with { Modules = selected };
+        return WithoutHandlers(pipeline with { Modules = selected }, modules);
+    }
+
+    /// <summary>
+    /// Removes the batch handlers, which may have side effects. A dependency keeps its handler if its uploads are read back as inputs of other modules.
+    /// </summary>
+    /// <param name="wanted">The modules whose results the command needs.</param>
+    public static PipelineConfiguration WithoutHandlers(PipelineConfiguration pipeline, IReadOnlyCollection<string> wanted)
+    {
+        var readBack = pipeline.SourceTopics.Select(topic => topic.OutputOf).OfType<string>().Except(wanted).ToHashSet(StringComparer.Ordinal);
+        var modules = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
+        foreach (var (name, module) in pipeline.Modules)
+            modules.Add(name, readBack.Contains(name) ? module : module with { Handler = null, Batch = module.Batch with { HasHandler = false } });
+        return pipeline with { Modules = modules };
     }
 
     /// <summary>Runs one attempt of a call and waits for its outcome, at most for the module's call timeout.</summary>
     /// <exception cref="OperationCanceledException"><paramref name="cancellation"/> ended the wait.</exception>
     public static CallOutcome Run(IReadOnlyDictionary<string, IModule> modules, ModuleCall call, CancellationToken cancellation = default)
     {
-        if (!modules.TryGetValue(call.Module.Name, out var module)) return CallOutcome.WithoutCode;
+        if (!modules.TryGetValue(call.Module.Name, out var module)) return CallOutcome.WithoutCodeFor(call);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var token = stop.Token;
         // Worker processes enforce the timeout themselves, and do not count the time that loading takes. Other code may block its thread forever.

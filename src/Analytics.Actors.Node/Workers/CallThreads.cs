@@ -128,7 +128,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     {
         try
         {
-            if (codeOf(call.Call.Module.Name) is not { } module) return CallOutcome.WithoutCode;
+            if (codeOf(call.Call.Module.Name) is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
             // Until this method returns: the thread has none.
             if (call.Trace() is { } activity) Activity.Current = activity;
             var result = module.CallAsync(call.Call.Input, cancellation);

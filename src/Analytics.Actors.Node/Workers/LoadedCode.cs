@@ -10,6 +10,9 @@ namespace Analytics.Actors.Node.Workers;
 /// <param name="Hints">Probable mistakes in the code that do not prevent it from running.</param>
 internal sealed record LoadedCode(string Version, string? Python, string? Label, IReadOnlyDictionary<string, string>? Sources, IReadOnlyList<string>? Hints)
 {
+    /// <summary>The keys of the settings that the code does not declare.</summary>
+    public IReadOnlyList<string> UnusedSettings { get; private init; } = [];
+
     public static LoadedCode Parse(byte[] payload)
     {
         using var document = JsonDocument.Parse(payload);
@@ -20,6 +23,9 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
             report.TryGetProperty("sources", out var sources)
                 ? sources.EnumerateObject().ToDictionary(file => file.Name, file => file.Value.GetString()!)
                 : null,
-            report.TryGetProperty("hints", out var hints) ? [.. hints.EnumerateArray().Select(hint => hint.GetString()!)] : null);
+            report.TryGetProperty("hints", out var hints) ? [.. hints.EnumerateArray().Select(hint => hint.GetString()!)] : null)
+        {
+            UnusedSettings = report.TryGetProperty("unusedSettings", out var unused) ? [.. unused.EnumerateArray().Select(key => key.GetString()!)] : [],
+        };
     }
 }

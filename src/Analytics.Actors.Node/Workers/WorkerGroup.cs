@@ -120,6 +120,12 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
+    /// <summary>The keys of the settings that the loaded code does not declare.</summary>
+    public IReadOnlyList<string> UnusedSettings
+    {
+        get { lock (gate) return code?.UnusedSettings ?? []; }
+    }
+
     private bool HasReadyProcess => slots.Exists(slot => slot.IsReady);
 
     public IReadOnlyList<ScheduledCall> Running

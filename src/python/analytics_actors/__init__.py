@@ -13,6 +13,8 @@ result ``NoResult("reason")`` or None; raising is an error, which is retried. A 
 pipeline file; where it is annotated with a dataclass, they are checked against that. A parameter named ``state`` gets the
 station's private state: see ``State``. A function ``load(settings)`` in the same file runs once in each process, before the first call.
 
+A batch handler is a function ``handler(batch_id, results)`` that returns the value of a batch's upload: see ``StationResult``.
+
 None of this package is needed at run time: the node brings its own. It is for editors, type checkers and tests.
 """
 
@@ -22,12 +24,17 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Annotated, Any, Dict, List, Optional, TypedDict
 
-__all__ = ["DataQuality", "ModuleInput", "NoResult", "State", "traceparent"]
+__all__ = ["DataQuality", "ModuleInput", "NoResult", "State", "StationResult", "traceparent"]
 __version__ = "0.1.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.
 #: A parameter ``state`` that has a default value receives the state only if it has this annotation.
 State = Annotated[Dict[str, Any], "analytics_actors.State"]
+
+#: One element of the ``results`` of a batch handler: the dict that the module returned for a station, with the key ``station_id``.
+#: The handler can also declare ``failed: list[str]``, ``missing: list[str]``, ``revision: int``, ``expected_count: int``, ``module: str`` and ``settings``.
+#: It may be ``async``. It returns a dict or a dataclass, or None to upload nothing.
+StationResult = Dict[str, Any]
 
 _traceparent: "ContextVar[Optional[str]]" = ContextVar("traceparent", default=None)
 

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, Callable, Dict, List, Mapping, Optional
 
+from .handlers import SettingsReader, bind_handler, require_handler
 from .protocol import read_input
-from .settings import SettingsError, build, declared
+from .settings import SettingsError, declared
 from .state import attach_state, is_state, read_state
 from .versions import DataFiles, Sources, version_of
 
@@ -40,18 +41,24 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     module = importlib.import_module(definition["place"])
     function = _find(module, definition["place"], definition["name"])
     hints: List[str] = []
-    hook = _find_hook(module, bool(files.hashes))
-    settings, tables = definition["settings"], definition["tables"]
+    is_handler, shares_settings = definition["isHandler"], definition["sharesSettings"]
+    # In a file that also contains the module, load belongs to the module. It may read a large model that the handler does not need.
+    hook = None if definition["sharesFile"] else _find_hook(module, bool(files.hashes))
+    settings = definition["settings"]
+    reader = SettingsReader(settings or {}, definition["tables"], shares_settings)
     signature = _signature(function)
-    takes_state = _takes_state(function, signature, hints)
+    takes_state = not is_handler and _takes_state(function, signature, hints)
     keywords: Dict[str, Any] = {}
     if _takes_settings(signature, settings):
         keywords["settings"] = None
-    _require_callable(function, signature, {**keywords, "state": None} if takes_state else keywords)
+    if is_handler:
+        require_handler(function, signature, keywords)
+    else:
+        _require_callable(function, signature, {**keywords, "state": None} if takes_state else keywords)
     hook_takes_settings = hook is not None and bool(inspect.signature(hook).parameters)
     if keywords:
-        keywords["settings"] = build(declared(function), settings or {}, tables)
-    elif settings and not hook_takes_settings:
+        keywords["settings"] = reader.build(declared(function))
+    elif settings and not hook_takes_settings and not shares_settings:
         raise SettingsError(f"settings: the module does not accept settings, because {getattr(function, '__name__', 'it')} has no parameter \"settings\"")
     loop = None
     if hook is not None:
@@ -59,12 +66,15 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
         if hook_takes_settings:
             # Without an annotation of its own, load gets the same object as the calls.
             shares = keywords and declared(hook) is None
-            arguments.append(keywords["settings"] if shares else build(declared(hook), settings or {}, tables))
+            arguments.append(keywords["settings"] if shares else reader.build(declared(hook)))
         loop = _run_hook(hook, *arguments)
     sources.add_deferred_imports()
     files.require_unchanged()
     is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
-    call = _bind_state(function, keywords, is_async, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
+    if is_handler:
+        call = bind_handler(function, signature, keywords)
+    else:
+        call = _bind_state(function, keywords, is_async, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
     label = getattr(module, "__version__", None)
     return LoadedModule(call, is_async, loop, {
         "python": sys.version.split()[0],
@@ -72,6 +82,7 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
         "label": label if isinstance(label, str) else None,
         "sources": sources.pinned(),
         "hints": hints,
+        "unusedSettings": sorted(reader.unused),
     })
 
 

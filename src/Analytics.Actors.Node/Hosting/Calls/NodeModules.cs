@@ -36,10 +36,16 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
 
     /// <summary>Looks whether the modules whose code a pipeline names can be loaded here.</summary>
     /// <returns>Module, and why it cannot be.</returns>
-    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text, bool prepares) =>
-        PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is { } given
-        ? await loader.CheckAsync(given, prepares).ConfigureAwait(false)
-        : [];
+    public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text, bool prepares)
+    {
+        if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return [];
+        List<(string, string)> unregistered =
+        [
+            .. given.Handlers.Where(handler => handler.Code is null && !parts.Modules.ContainsKey(handler.Name))
+                .Select(handler => (handler.Name, CallOutcome.NoHandler)),
+        ];
+        return [.. await loader.CheckAsync(given, prepares && unregistered.Count == 0).ConfigureAwait(false), .. unregistered];
+    }
 
     /// <summary>Takes up the code of a module as its file has it now, for calls that begin from now on.</summary>
     /// <returns>Why that cannot be done; null: it is.</returns>
