@@ -1,0 +1,137 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.History;
+using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Administration;
+using Microsoft.AspNetCore.Http;
+
+namespace Analytics.Actors.Node.Http.Stations;
+
+/// <summary>Serves and deletes the past results of a station. Every node can do both, because the history's actors are sharded over the cluster.</summary>
+internal static class HistoryApi
+{
+    private const string Declaration = "Add \"history\": \"90d\" to the module in the pipeline.";
+
+    // Leaves time for a station command and its forwarding within the 30 s that clients wait.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public static bool IsKept(INodeInfo node) => node.Pipeline.Modules.Values.Any(module => module.HistoryMs is not null);
+
+    /// <summary>Responds with the newest results that match, oldest first. <c>next</c> is the value of <c>before</c> for the page of older results.</summary>
+    public static async Task<IResult> ReadAsync(IHistoryAccess node, HttpRequest request, string station)
+    {
+        var query = new HistoryQuery(station, ModuleOf(node, request), Time(request, "since"), Time(request, "until"), JsonResponses.Limit(request, 1_000));
+        if (query.SinceMs >= query.UntilMs) throw CommandBody.Refused("since: must be earlier than until");
+        var before = HistoryCursor.Parse(request.Query["before"].ToString());
+        try
+        {
+            var (entries, next) = await UseAsync(
+                node, (history, stop) => HistoryCursor.ReadPageAsync(history, query, before, stop), request.HttpContext.RequestAborted);
+            return Results.Bytes(Write(station, node.Pipeline.TimeZone, entries, next), "application/json; charset=utf-8");
+        }
+        catch (HistoryUnavailableException failure)
+        {
+            return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
+                $"Cannot read the history of station \"{station}\": {Sentence(failure)} Check \"analytics cluster status\" and try again.");
+        }
+    }
+
+    /// <summary>Deletes a station's history after the command <c>forget</c>. Returns false if the station had neither state nor history.</summary>
+    /// <param name="hadState">True if the command has deleted the station's state.</param>
+    /// <exception cref="RequestRefusedException">The history may still exist.</exception>
+    public static async Task<bool> ForgetAsync(IHistoryAccess node, string station, bool hadState)
+    {
+        try
+        {
+            return await UseAsync(node, async (history, stop) =>
+            {
+                var existed = hadState || (await history.ReadAsync(new HistoryQuery(station, null, null, null, 1), stop)).Entries.Count > 0;
+                // An empty history is deleted too, because results may be on their way to the journal.
+                await history.ForgetAsync(station, stop);
+                return existed;
+            }, CancellationToken.None);
+        }
+        catch (HistoryUnavailableException failure)
+        {
+            var state = hadState ? $"The state of station \"{station}\" was deleted" : $"Station \"{station}\" has no state";
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable,
+                $"{state}, but deleting its history failed: {Sentence(failure)} Repeat the command when the journal is available.");
+        }
+    }
+
+    private static async Task<T> UseAsync<T>(IHistoryAccess node, Func<IResultHistory, CancellationToken, Task<T>> use, CancellationToken cancellation)
+    {
+        if (node.History is not { } history) throw new HistoryUnavailableException("The history has not started on this node yet.");
+        try
+        {
+            return await use(history, cancellation).WaitAsync(Timeout, cancellation);
+        }
+        catch (TimeoutException)
+        {
+            throw new HistoryUnavailableException($"The journal did not respond within {Timeout.TotalSeconds:0} s.");
+        }
+    }
+
+    private static string Sentence(Exception failure) => failure.Message.TrimEnd('.', ' ') + ".";
+
+    private static string? ModuleOf(INodeInfo node, HttpRequest request)
+    {
+        var module = request.Query["module"].ToString() is { Length: > 0 } name ? NodeApi.ModuleOf(node, name) : null;
+        if (!IsKept(node)) throw new RequestRefusedException(StatusCodes.Status404NotFound, $"No module keeps a history. {Declaration}");
+        if (module is not { HistoryMs: null }) return module?.Name;
+        var others = node.Pipeline.Modules.Values.Where(other => other.HistoryMs is not null).Select(other => other.Name);
+        throw CommandBody.Refused($"module: value \"{module.Name}\": keeps no history. {Declaration} Modules with a history: {string.Join(", ", others)}");
+    }
+
+    private static long? Time(HttpRequest request, string name)
+    {
+        if (request.Query[name].ToString() is not { Length: > 0 } text) return null;
+        if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unixMs)) return unixMs;
+        if (DurationText.TryParse(text, out var ageMs)) return DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - ageMs;
+        return DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+            ? time.ToUnixTimeMilliseconds()
+            : throw CommandBody.Refused($"{name}: value \"{text}\": must be Unix milliseconds, an age such as 2h, or a time such as "
+                + "2025-11-04T10:00:00Z (UTC if no offset is given; write + as %2B)");
+    }
+
+    // Results are copied as they were uploaded, so that their numbers keep every digit.
+    private static ReadOnlyMemory<byte> Write(string station, LocalClock zone, IReadOnlyList<HistoryEntry> entries, HistoryCursor? next)
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(buffer, Readable);
+        json.WriteStartObject();
+        json.WriteString("station", station);
+        json.WriteString("time_zone", zone.IsFixed
+            ? DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromMilliseconds(zone.BaseOffsetMs)).ToString("zzz", CultureInfo.InvariantCulture)
+            : zone.Name);
+        json.WriteStartArray("results");
+        foreach (var entry in entries) Write(entry, json);
+        json.WriteEndArray();
+        json.WriteString("next", next?.ToString());
+        json.WriteEndObject();
+        json.Flush();
+        return buffer.WrittenMemory;
+    }
+
+    private static void Write(HistoryEntry entry, Utf8JsonWriter json)
+    {
+        json.WriteStartObject();
+        json.WriteString("module", entry.Module);
+        json.WriteNumber("time", entry.TimeMs);
+        json.WriteString("batch_id", entry.BatchId);
+        json.WriteNumber("revision", entry.Revision);
+        json.WriteString("version", entry.Version);
+        json.WriteBoolean("recomputed", entry.IsRecomputed);
+        json.WriteString("window_start", entry.WindowStart);
+        if (entry.ForecastStartMs is { } startMs) json.WriteNumber("forecast_start", startMs);
+        else json.WriteNull("forecast_start");
+        json.WritePropertyName("result");
+        json.WriteRawValue(entry.Result.Span, skipInputValidation: true);
+        json.WriteEndObject();
+    }
+}
