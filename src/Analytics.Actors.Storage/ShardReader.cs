@@ -20,8 +20,8 @@ internal static class ShardReader
             "SELECT checkpoint, state, rules FROM shard WHERE shard = $1",
             row => (Number: row.Integer(0), State: row.Blob(1), Rules: row.Integer(2)), shard.Value);
         var entities = session.Query(
-            "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind IN ($2, $3) ORDER BY kind, key", Entity,
-            shard.Value, (int)EntityKind.Batch, (int)EntityKind.Global);
+            "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind IN ($2, $3, $4) ORDER BY kind, key", Entity,
+            shard.Value, (int)EntityKind.Batch, (int)EntityKind.Global, (int)EntityKind.HandlerCall);
         var positions = session.Query($"SELECT {PositionColumns} FROM position WHERE shard = $1 ORDER BY topic, partition", Position, shard.Value);
         var marks = session.Query($"SELECT {DedupColumns} FROM mark WHERE shard = $1 ORDER BY log_topic, log_partition, source", ToDedupState, shard.Value);
         var outbox = OutboxRows.Query(session, shard);

@@ -55,6 +55,9 @@ internal sealed class Batch(PendingBatch opening, string module)
     // The overhead of one delta row in addition to its payload.
     private const int TailRowBytes = 200;
 
+    // No output topic has this partition, so the numbers of handler calls and the sequences of uploads are deduplicated separately.
+    private const int HandlerPartition = 1_000_000;
+
     public BatchKey Key { get; } = new(module, opening.BatchId);
 
     /// <summary>The record that opened the batch, or the first record whose outcome arrived before its manifest.</summary>
@@ -196,19 +199,19 @@ internal sealed class Batch(PendingBatch opening, string module)
     }
 
     /// <summary>Finishes the batch and produces its upload, unless it has no result. Returns the number of results.</summary>
-    public int Finish(ModuleConfiguration configuration, ShardOutputs outputs, long nowMs)
+    public int Finish(ModuleConfiguration configuration, ShardOutputs outputs, IBatchHandlers handlers, long nowMs)
     {
         isReshaped = true;
         EndedMs = nowMs;
         RetainedUntilMs = nowMs + configuration.Batch.RetentionMs;
-        return Upload(configuration, outputs, nowMs);
+        return Upload(configuration, outputs, handlers, nowMs);
     }
 
     /// <summary>
     /// Uploads the outcomes that no earlier upload has reported, if there are any. The first upload requires at least one result, so a batch with
-    /// only errors is not uploaded.
+    /// only errors is not uploaded. If the module has a batch handler, the upload goes to the handler instead of the outbox.
     /// </summary>
-    public int Upload(ModuleConfiguration configuration, ShardOutputs outputs, long nowMs)
+    public int Upload(ModuleConfiguration configuration, ShardOutputs outputs, IBatchHandlers handlers, long nowMs)
     {
         SmallList<KeyValuePair<string, ReadOnlyMemory<byte>>> results = default;
         List<KeyValuePair<string, ReadOnlyMemory<byte>>>? returned = null;
@@ -227,8 +230,11 @@ internal sealed class Batch(PendingBatch opening, string module)
         Revision++;
         var value = UploadWriter.Batch(
             Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs, IsReprocessed);
-        if (outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces) is { } origin && returned is not null)
-            outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
+        // The call of a handler has no origin, so its number takes the place of the upload's sequence.
+        var sent = configuration.Handler is null
+            ? outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces)
+            : new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, opening, expected[0].Station, Revision, value, traces, nowMs));
+        if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
         (traces, IsReprocessed, PipelineVersion) = (default, false, null);
         DropUploaded();

@@ -21,7 +21,8 @@ namespace Analytics.Actors.Core.Batches;
 /// <param name="progress">The positions of the other shards. A batch waits past its deadline for a shard that is still catching up.</param>
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(
-    ShardSettings settings, ShardOutputs outputs, DedupOffsets marks, TopicPartition log, ShardProgress progress, Func<SourcePartition, long, bool> isAhead)
+    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets marks, TopicPartition log, ShardProgress progress,
+    Func<SourcePartition, long, bool> isAhead)
 {
     // A manifest arrives shortly after its record's station events, unless this shard is lagging.
     private const long HeldMaxMs = 600_000;
@@ -370,7 +371,7 @@ internal sealed class BatchRegister(
 
     private void End(Batch batch, ModuleConfiguration? module, bool timedOut, long nowMs)
     {
-        var results = module is null ? 0 : batch.Finish(module, outputs, nowMs);
+        var results = module is null ? 0 : batch.Finish(module, outputs, handlers, nowMs);
         outputs.Raise(timedOut
             ? new BatchTimedOut(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results)
             : new BatchCompleted(outputs.Shard, batch.Key.Module, batch.Key.BatchId, batch.ExpectedCount, results));
@@ -404,7 +405,7 @@ internal sealed class BatchRegister(
 
     private void Revise(Batch batch, ModuleConfiguration module, long nowMs)
     {
-        batch.Upload(module, outputs, nowMs);
+        batch.Upload(module, outputs, handlers, nowMs);
         Changed(batch);
         Retain(batch, nowMs);
     }
@@ -416,7 +417,8 @@ internal sealed class BatchRegister(
         while (retainedStations > settings.RetainedStationsMax && retained.Count > 1)
         {
             var oldest = finished[retained.Min.Key];
-            if (oldest.RevisionDueMs > 0 && settings.Pipeline.Modules.TryGetValue(oldest.Key.Module, out var module)) oldest.Upload(module, outputs, nowMs);
+            if (oldest.RevisionDueMs > 0 && settings.Pipeline.Modules.TryGetValue(oldest.Key.Module, out var module))
+                oldest.Upload(module, outputs, handlers, nowMs);
             outputs.Raise(new BatchEvicted(outputs.Shard, oldest.Key.Module, oldest.Key.BatchId));
             Remove(oldest);
         }

@@ -104,6 +104,12 @@ internal enum EntityKind
 
     /// <summary>The window of a global topic. Key: topic.</summary>
     Global = 4,
+
+    /// <summary>
+    /// A pending call of a batch handler. Key: the shard that queued it, a dot, its sequence. The row of its attempts appends U+001F and "attempts".
+    /// Earlier releases neither read nor delete rows of this kind.
+    /// </summary>
+    HandlerCall = 5,
 }
 
 /// <summary>One entity's persisted state (protobuf). A null state in a checkpoint deletes the row.</summary>
@@ -208,8 +214,8 @@ internal sealed record RecoveredShard
     public required byte[] ShardState { get; init; }
 
     /// <summary>
-    /// The batches and global windows, ordered by kind and key. The owner needs them immediately. Stations and their windows are loaded on demand, so
-    /// the takeover time does not depend on the number of stations.
+    /// The batches, global windows and handler calls, ordered by kind and key. The owner needs them immediately. Stations and their windows are
+    /// loaded on demand, so the takeover time does not depend on the number of stations.
     /// </summary>
     public required IReadOnlyList<EntityState> Entities { get; init; }
     public required IReadOnlyList<PartitionPosition> Positions { get; init; }

@@ -102,6 +102,20 @@ internal sealed record BatchTimedOut(ShardId Shard, string Module, string BatchI
 /// <summary>The late results and errors of a finished batch were uploaded as its next revision.</summary>
 internal sealed record BatchRevised(ShardId Shard, string Module, string BatchId, int Revision, int Results, int Failed) : ShardEvent(Shard);
 
+/// <summary>A batch revision, or a replayed dead letter, waits for the module's batch handler.</summary>
+/// <param name="Upload">The upload that the module would send without a handler.</param>
+internal sealed record HandlerCallQueued(ShardId Shard, string Module, string BatchId, int Revision, ReadOnlyMemory<byte> Upload) : ShardEvent(Shard);
+
+/// <summary>An attempt of a batch handler call ended, or the call ended without an attempt.</summary>
+/// <param name="IsFinal">True for the final outcome; false for an error that is retried.</param>
+/// <param name="InputMs">When the call was queued, in ms.</param>
+internal sealed record HandlerCallEnded(
+    ShardId Shard, string Module, string BatchId, int Revision, CallOutcomeKind Outcome, string Reason, bool IsFinal, long InputMs) : ShardEvent(Shard)
+{
+    /// <summary>The name under which metrics and logs report the handler.</summary>
+    public string Handler => $"{Module}.handler";
+}
+
 /// <summary>A finished batch was evicted before its retention ended, because too many newer batches are retained.</summary>
 internal sealed record BatchEvicted(ShardId Shard, string Module, string BatchId) : ShardEvent(Shard);
 

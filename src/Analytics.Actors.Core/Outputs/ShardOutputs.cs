@@ -16,6 +16,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
 {
     private const int FirstReturned = 1_000_000;
 
+    // A record of this size fits Kafka's default max.message.bytes, and a key of this size holds any topic name and partition.
+    private const int BrokerDefaultBytes = 1_000_000, DeadLetterKeyBytes = 260;
+
     // A piece's tag and length in its envelope.
     internal const int PieceOverhead = 8;
 
@@ -73,11 +76,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <param name="traces">Of the records that led to it.</param>
     public Origin? Upload(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default)
     {
-        var most = settings.UploadBytesMax(topic);
-        if (value.Length + key.Length + batchId.Length > most)
+        if (FindExcess(topic, key, value.Length, batchId) is { } excess)
         {
-            var limit = most == settings.RecordBytesMax || most == settings.OutputBytesMax ? "maxRecordBytes" : $"max.message.bytes of {topic}";
-            var reason = new Rejection("upload-too-large", $"The upload is {value.Length} bytes, which exceeds the limit of {most} bytes ({limit}).");
+            var reason = new Rejection("upload-too-large", $"The upload {excess}.");
             Reject(DeadLetter.Of(new SourcePartition(topic, 0, 0), -1, 0, "", reason, value, nowMs));
             return null;
         }
@@ -87,12 +88,21 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         return origin;
     }
 
+    /// <summary>Returns null if an upload fits into a record of the topic. Otherwise describes its size and the limit, as the rest of a sentence.</summary>
+    public string? FindExcess(string topic, string key, int valueBytes, string batchId)
+    {
+        var most = settings.UploadBytesMax(topic);
+        if (valueBytes + key.Length + batchId.Length <= most) return null;
+        var limit = most == settings.RecordBytesMax || most == settings.OutputBytesMax ? "maxRecordBytes" : $"max.message.bytes of {topic}";
+        return $"is {valueBytes} bytes, which exceeds the limit of {most} bytes ({limit})";
+    }
+
     /// <summary>Writes a dead letter: a record of its topic, and a row of the store.</summary>
     public void Reject(DeadLetter letter)
     {
         letter = DeadLetters.Add(letter);
         var key = $"{letter.Source.Topic}:{letter.Source.Partition}";
-        Add(settings.DeadLetterTopic, key, letter.ToJson(), "", letter.TimeMs, TraceParents.Of(letter.TraceParent));
+        Add(settings.DeadLetterTopic, key, RecordOf(letter), "", letter.TimeMs, TraceParents.Of(letter.TraceParent));
         Raise(new DeadLettered(shard, letter));
     }
 
@@ -170,6 +180,16 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
         Pack(answers, nowMs, given => new BatchEnvelope { Answers = { given } });
         ForwardedBytes = 0;
+    }
+
+    // The store holds all bytes of a handler's dead letter. Its record holds them only if the topic accepts a record of that size.
+    private byte[] RecordOf(DeadLetter letter)
+    {
+        var whole = letter.ToJson();
+        if (letter.Bytes.Length <= DeadLetter.KeptBytesMax) return whole;
+        var topic = settings.DeadLetterTopic;
+        var most = Math.Min(settings.UploadBytesMax(topic), settings.TopicBytesMax.ContainsKey(topic) ? int.MaxValue : BrokerDefaultBytes);
+        return whole.Length + DeadLetterKeyBytes <= most ? whole : (letter with { Bytes = letter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
     }
 
     private void Pack<T>(SortedDictionary<TopicPartition, List<T>> lanes, long nowMs, Func<IEnumerable<T>, IMessage> envelope) where T : IMessage

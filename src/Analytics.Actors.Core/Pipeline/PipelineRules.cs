@@ -32,6 +32,7 @@ internal static class PipelineRules
         foreach (var (name, module) in resolved)
         {
             RejectGlobalTriggers(module, topics, problems);
+            if (module is { Enabled: true, Handler: not null }) CheckHandlerOutput(module, resolved, topics, problems);
             if (module.Span is not null) ValidateSpans(module, modules[name], topics);
             // Follows from much else, a topic's scope for one: said alone, or it only repeats what is said already.
             if (problems.Errors.Count == 0) RejectUntriggered(module, modules[name], topics);
@@ -167,6 +168,26 @@ internal static class PipelineRules
                 $"module \"{module.Name}\" cannot collect a batch for a global record, because the record lists no stations. "
                 + "Set \"triggers\" to false, or set the module's \"batch\" to \"none\"");
         }
+    }
+
+    /// <summary>
+    /// Dependent modules normally get a result inside its station. If they get it from the output topic instead, they read what the handler returned.
+    /// That works only if the topic declares the format of those records.
+    /// </summary>
+    private static void CheckHandlerOutput(
+        ModuleConfiguration module, IReadOnlyDictionary<string, ModuleConfiguration> modules, IReadOnlyDictionary<string, TopicConfiguration> topics,
+        ConfigurationProblems problems)
+    {
+        if (!topics.TryGetValue(module.OutputTopic, out var output)
+            || output is { Scope: TopicScope.Station, Mode: not UpdateMode.Second, HasUploadFormat: true }
+            || modules.Values.FirstOrDefault(other => other.Enabled && other.Topics.Contains(output.Name)) is not { } reader)
+            return;
+        var path = ConfigurationProblems.Join(ConfigurationProblems.Join(ConfigurationProblems.Join("modules", module.Name), "batch"), "handler");
+        var (shown, reads) = (module.Batch.HandlerCode?.ToString() ?? "true", $"module \"{reader.Name}\" reads topic \"{output.Name}\" from Kafka");
+        if (output.HasUploadFormat)
+            problems.Add(path, shown, $"{reads} and expects standard uploads, but the handler replaces them. "
+                + "Declare the format of the handler's records with the topic's \"envelope\", or remove the handler");
+        else problems.Warn(path, shown, $"{reads}, so it receives what the handler returns and not the stations' own results");
     }
 
     /// <summary>What gathers entries for the spans of modules, by the window's name.</summary>

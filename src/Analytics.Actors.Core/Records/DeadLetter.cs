@@ -26,7 +26,7 @@ internal enum RejectedForm
 /// <summary>
 /// Data that could not be decoded, routed or applied, with its source and the reason. A dead letter is written as one JSON record to
 /// <c>&lt;group&gt;.dead-letters</c> and as one row in the store. It retains at most 64 KB of the bytes, along with the length and checksum of all of
-/// them.
+/// them. The dead letter of a batch handler retains all its bytes, because no producer can send the results again.
 /// </summary>
 /// <param name="Index">The index of the item in its record, or 0 for a whole record.</param>
 /// <param name="Station">The station id. Empty if unknown.</param>
@@ -37,6 +37,9 @@ internal sealed record DeadLetter(
 {
     /// <summary>The maximum number of bytes of the rejected value that a dead letter retains.</summary>
     public const int KeptBytesMax = 64 * 1024;
+
+    /// <summary>The reason of a batch handler call that failed. The bytes are the upload that the module would send without a handler.</summary>
+    public const string HandlerFailed = "handler-failed";
 
     // The detail may quote a module's exception message, which can have any length.
     private const int DetailMax = 4_000;
@@ -72,7 +75,7 @@ internal sealed record DeadLetter(
             // An unpaired surrogate has no UTF-8 encoding, so it becomes U+FFFD.
             Reason = Reason with { Detail = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(detail)) },
             // The bytes may be a slice of a pooled buffer that is about to be reused.
-            Bytes = Bytes[..Math.Min(Bytes.Length, KeptBytesMax)].ToArray(),
+            Bytes = Bytes[..(Reason.Code == HandlerFailed ? Bytes.Length : Math.Min(Bytes.Length, KeptBytesMax))].ToArray(),
         };
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 
@@ -10,6 +11,7 @@ internal static class DeadLetterReplay
     /// <summary>Returns null if the dead letter can be replayed. Otherwise returns the reason and what to do instead.</summary>
     public static string? FindObstacle(DeadLetter letter, PipelineConfiguration pipeline)
     {
+        if (letter.Reason.Code == DeadLetter.HandlerFailed) return FindHandlerObstacle(letter, pipeline);
         if (letter.Form == RejectedForm.Internal || letter.Reason.Code == "bad-replay")
             return $"A dead letter with reason \"{letter.Reason.Code}\" contains no source record. {Purpose(letter.Reason.Code)}";
         if (letter.Reason.Code == RecordTimestamp.NoneCode)
@@ -30,6 +32,15 @@ internal static class DeadLetterReplay
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
                 + "Resend the record from the producer.";
         return null;
+    }
+
+    private static string? FindHandlerObstacle(DeadLetter letter, PipelineConfiguration pipeline)
+    {
+        // A list of dead letters has no bytes. The replay reads them and checks again.
+        if (letter.IsTruncated) return null;
+        var name = JsonElement.Parse(letter.Bytes.Span, new JsonDocumentOptions { MaxDepth = 128 }).GetProperty("module").GetString()!;
+        return pipeline.Modules.GetValueOrDefault(name) is { Enabled: true } ? null
+            : $"Module {name} is disabled or is not declared in the pipeline. Enable the module first.";
     }
 
     private static string Purpose(string code) => code switch

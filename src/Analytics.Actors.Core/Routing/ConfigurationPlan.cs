@@ -68,10 +68,12 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             var what = $"module {name}";
             if (!ran && runs)
                 changes.Add(new(what, before is null ? "added" : "enabled",
-                    $"calls start with {Topics(after!)}; {Batches(after!)}; results are written to {after!.OutputTopic}"));
+                    $"calls start with {Topics(after!)}; {Batches(after!)}; results are written to {after!.OutputTopic}"
+                    + (after.Handler is null ? "" : " as the batch handler returns them")));
             else if (ran && !runs)
                 changes.Add(new(what, after is null ? "removed" : "disabled",
-                    "calls stop. Each pending call completes once with no result, and the module's open batches close without those results"));
+                    "calls stop. Each pending call completes once with no result, and the module's open batches close without those results"
+                    + (before!.Handler is null ? "" : ". Each pending handler call becomes a dead letter (handler-failed) that holds its results")));
             else if (before is not null && after is not null) CompareModules(before, after, Written("modules", name), changes);
         }
 
@@ -147,7 +149,16 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         var what = $"module {before.Name}";
         if (!before.Topics.SequenceEqual(after.Topics))
             changes.Add(new(what, written.Of("topics", "dependsOn"), "the module receives the new inputs from its next call"));
-        if (before.Batch != after.Batch) changes.Add(new(what, written.Of("batch"), "open batches close according to the new lengths and deadlines"));
+        if (before.Batch != after.Batch) changes.Add(new(what, written.Of("batch"), DescribeBatchChange(before.Batch, after.Batch)));
+        if (before.MaxStations != after.MaxStations)
+            changes.Add(new(what, written.Of("vectorized"), after.MaxStations > 0
+                ? $"subsequent calls receive up to {after.MaxStations} stations at once, so the code must be vectorized. Pending calls are kept"
+                : "subsequent calls receive one station, so the code must not be vectorized. Pending calls are kept"));
+        if (before.UsesNumPy != after.UsesNumPy)
+            changes.Add(new(what, written.Of("arrays"), $"subsequent calls receive numeric series as {(after.UsesNumPy ? "NumPy arrays" : "lists")}"));
+        if (before.HistoryMs != after.HistoryMs)
+            changes.Add(new(what, written.Of("history"), after.HistoryMs is null ? "new results are no longer added to the result history"
+                : $"the result history keeps each station's results for {Duration(after.HistoryMs)}, and deletes older results"));
         if (before.OutputTopic != after.OutputTopic)
             changes.Add(new(what, written.Of("output"), "new results are written to the new topic. Results in the outbox still go to the previous topic"));
         if (before.Code != after.Code || before.Python != after.Python)
@@ -155,8 +166,19 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         // Their values may be nobody else's business.
         if (before.Settings != after.Settings) changes.Add(new(what, "settings", "subsequent calls use the new settings"));
         if (!HasSameCallOptions(before, after))
-            changes.Add(new(what, written.Except("enabled", "topics", "batch", "output", "code", "python", "settings"),
+            changes.Add(new(what, written.Except("enabled", "topics", "batch", "output", "code", "python", "settings", "vectorized", "arrays", "history"),
                 "applies to subsequent calls. Pending calls are kept"));
+    }
+
+    private static string DescribeBatchChange(BatchConfiguration before, BatchConfiguration after)
+    {
+        List<string> effects = [];
+        if (before with { HasHandler = after.HasHandler, HandlerCode = after.HandlerCode } != after)
+            effects.Add("open batches close according to the new lengths and deadlines");
+        if (!before.HasHandler && after.HasHandler) effects.Add("batches that end from now on call the handler, which returns the upload's value");
+        else if (before.HasHandler && !after.HasHandler) effects.Add("pending handler calls and new batches are uploaded in the standard format");
+        else if (before.HandlerCode != after.HandlerCode) effects.Add("pending and subsequent handler calls use the new handler");
+        return string.Join("; ", effects);
     }
 
     // Compares all options that are not reported separately, so that a new module option is covered without being listed here.
@@ -167,7 +189,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             Topics = after.Topics, Batch = after.Batch, OutputTopic = after.OutputTopic, Code = after.Code, Python = after.Python, Settings = after.Settings,
             DependsOn = Known(before.DependsOn, after.DependsOn)!, NotAwaited = Known(before.NotAwaited, after.NotAwaited)!,
             RequiredTopics = Known(before.RequiredTopics, after.RequiredTopics)!, TriggerTopics = Known(before.TriggerTopics, after.TriggerTopics),
-            Files = Known(before.Files, after.Files)!,
+            Files = Known(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations, UsesNumPy = after.UsesNumPy,
+            HistoryMs = after.HistoryMs,
         };
 
         // Records compare lists as objects.

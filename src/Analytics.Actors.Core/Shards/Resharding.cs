@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
@@ -69,7 +70,7 @@ internal sealed class Resharding
         for (var number = 0; number < resharding.stored.Count; number++)
         {
             var shard = new ShardId(number);
-            foreach (var kind in new[] { EntityKind.Station, EntityKind.Window, EntityKind.Batch })
+            foreach (var kind in new[] { EntityKind.Station, EntityKind.Window, EntityKind.Batch, EntityKind.HandlerCall })
             {
                 var homes = new Dictionary<string, int>(StringComparer.Ordinal);
                 string? after = null;
@@ -143,6 +144,11 @@ internal sealed class Resharding
                 return new MovedEntity(row.Kind, row.Key, ShardOf(row.Key, isStation), MoveCalls(row, from));
             case EntityKind.Window:
                 return new MovedEntity(row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), !StationRows.IsDeviceRow(pipeline, row)), null);
+            case EntityKind.HandlerCall:
+                // A call follows its batch, so that it stays ahead of the batch's later revisions. The row of its attempts comes after its own row.
+                var (call, isAttempts) = HandlerRows.CallOf(row.Key);
+                if (!isAttempts) homes[call] = HomeOf(HandlerCallState.Parser.ParseFrom(row.State));
+                return new MovedEntity(row.Kind, row.Key, new ShardId(homes[call]), null);
             default:
                 // Further rows of a batch come after its first one, and go where that goes.
                 var (batch, isFurther) = BatchStateMessage.BatchOf(row.Key);
@@ -162,6 +168,9 @@ internal sealed class Resharding
     private int HomeOf(BatchState batch) =>
         BatchStateMessage.FromMessage(batch.Batch).ShardOf(batch.Module, count)
         ?? Murmur2.Partition(batch.Expected.Concat(batch.Answers.Select(answer => answer.Station)).First(), count);
+
+    private int HomeOf(HandlerCallState call) =>
+        BatchStateMessage.FromMessage(call.Batch).ShardOf(call.Module, count) ?? Murmur2.Partition(call.Station, count);
 
     private byte[]? MoveCalls(EntityState row, ShardId from)
     {

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
@@ -56,11 +57,12 @@ internal sealed class Shard
         repeats = new Deduplicator(settings, Outputs, DedupOffsets);
         Calls = new CallRegister(Outputs, recovered.ReleasedGracefully ? 0 : settings.WriteAheadCheckpoints);
         logs = new PartitionCursors(settings, Outputs, recovered.MinVersion);
-        backlog = new ShardBacklog(settings, Outputs, Calls);
+        Handlers = new BatchHandlers(settings, Outputs, Calls);
+        backlog = new ShardBacklog(settings, Outputs, Calls, Handlers);
         progress = new SourceProgress(settings, Id, logs, backlog, nowMs);
 
-        // Each object calls only objects that were created before it: arrivals call stations, and stations call batches.
-        Batches = new BatchRegister(settings, Outputs, DedupOffsets, repeats.BatchLog, otherShards, logs.IsAhead);
+        // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
+        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, repeats.BatchLog, otherShards, logs.IsAhead);
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
 
         var pipeline = settings.Pipeline;
@@ -80,6 +82,7 @@ internal sealed class Shard
         Scores = stationContext.Scores;
         recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, logs, Batches, DedupOffsets, receiver, repeats, Scores);
         recovery.Load(recovered);
+        Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
         Batches.LimitTimers(nowMs);
     }
@@ -89,10 +92,11 @@ internal sealed class Shard
     public ShardOutputs Outputs { get; }
     public DedupOffsets DedupOffsets { get; } = new();
     public BatchRegister Batches { get; }
+    public BatchHandlers Handlers { get; }
     public ShardScores Scores { get; }
     internal StationCommandQueue Commands { get; }
 
-    /// <summary>The module calls of the shard's stations.</summary>
+    /// <summary>The module calls of the shard's stations and batch handlers.</summary>
     internal CallRegister Calls { get; }
 
     /// <summary>The record that the shard is processing; null between records.</summary>
@@ -153,6 +157,7 @@ internal sealed class Shard
             if (logs.NextDueMs is { } moved) due = Math.Min(due, moved);
             if (stations.NextDueMs is { } station) due = Math.Min(due, station);
             if (Batches.NextDueMs is { } batch) due = Math.Min(due, batch);
+            if (Handlers.NextDueMs is { } handler) due = Math.Min(due, handler);
             if (messages.NextDueMs is { } again) due = Math.Min(due, again);
             return due;
         }
@@ -169,7 +174,7 @@ internal sealed class Shard
 
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
-        && (IsUrgent || logs.IsDirty || stations.IsDirty || Batches.IsDirty || globals.IsDirty || Outputs.DeadLetters.IsDirty);
+        && (IsUrgent || logs.IsDirty || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty || Outputs.DeadLetters.IsDirty);
 
     /// <summary>
     /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would resend
@@ -251,7 +256,8 @@ internal sealed class Shard
         foreach (var letter in letters.OrderBy(letter => letter.Id!.Value.Number))
         {
             if (!Outputs.DeadLetters.Close(letter.Id!.Value, state, by, nowMs)) continue;
-            if (state == DeadLetterState.Replayed) Outputs.Replay(letter, nowMs);
+            if (state == DeadLetterState.Replayed && letter.Reason.Code == DeadLetter.HandlerFailed) Handlers.Replay(letter, nowMs);
+            else if (state == DeadLetterState.Replayed) Outputs.Replay(letter, nowMs);
             Outputs.Raise(new DeadLetterClosed(Id, letter.Id.Value, state, by));
         }
     }
@@ -262,6 +268,7 @@ internal sealed class Shard
         stations.FireTimers(nowMs);
         logs.TimePassed(nowMs);
         Batches.TimePassed(nowMs);
+        Handlers.TimePassed(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;
         Outputs.DeadLetters.TimePassed(nowMs);
@@ -275,22 +282,26 @@ internal sealed class Shard
         progress.ClockSetBack(nowMs);
         stations.ClockSetBack(byMs, nowMs);
         Batches.LimitTimers(nowMs);
+        Handlers.LimitTimers(nowMs);
     }
 
     /// <summary>See <see cref="CallRegister.StartIsolated"/>.</summary>
-    internal void StartIsolatedCall(long nowMs) => stations.Track(Calls.StartIsolated(nowMs));
+    internal void StartIsolatedCall(long nowMs)
+    {
+        if (Calls.StartIsolated(nowMs) is Station station) stations.Track(station);
+    }
 
     /// <summary>Handles the end of a module call.</summary>
     /// <param name="releases">False for a timed-out call whose code is still running.</param>
     public void CallReturned(CallId call, CallOutcome outcome, bool releases, long nowMs)
     {
-        if (Calls.Returned(call, outcome, releases, nowMs) is { } station) stations.Track(station);
+        if (Calls.Returned(call, outcome, releases, nowMs) is Station station) stations.Track(station);
     }
 
     /// <summary>Signals that the code of a timed-out call has returned.</summary>
     public void CallReleased(CallId call, long nowMs)
     {
-        if (Calls.Released(call, nowMs) is { } station) stations.Track(station);
+        if (Calls.Released(call, nowMs) is Station station) stations.Track(station);
     }
 
     /// <summary>Prepares the shard's release. No more calls start, running calls may finish, and the remaining work is left to the next owner.</summary>
@@ -309,6 +320,7 @@ internal sealed class Shard
         if (IsOutdated) return TakeAckCheckpoint();
         if (release)
         {
+            Handlers.Interrupt();
             stations.InterruptCalls();
             logs.TouchMoved();
         }
@@ -319,6 +331,7 @@ internal sealed class Shard
         stations.TakeChanged(CheckpointNumber, entities);
         globals.TakeChanged(entities);
         Batches.TakeChanged(entities);
+        Handlers.TakeChanged(entities);
         var added = Outputs.Outbox.TakeAdded();
         var expired = Outputs.DeadLetters.TakeExpired(nowMs);
         var checkpoint = new ShardCheckpoint

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
@@ -5,7 +6,7 @@ using Analytics.Actors.Core.Stations;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>Buffers the records that wait for their stations to be loaded, and measures the shard's unfinished work for backpressure.</summary>
-internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls)
+internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers)
 {
     private readonly Queue<WaitingRecord> waiting = new();
     private long bytes;
@@ -19,11 +20,14 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     /// <summary>True if the shard has refused a message of another shard. The shard requests a retransmission when it has capacity again.</summary>
     public bool HasRefusedMessages { get; set; }
 
-    /// <summary>The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more.</summary>
+    /// <summary>
+    /// The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more. Results that wait
+    /// for a batch handler count as outbox bytes.
+    /// </summary>
     public double Fullness => Math.Max(
         // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
         Math.Max(calls.IsHolding ? 0 : calls.PendingCount / (double)settings.CallsMax,
-            (outputs.Outbox.OutputBytes + outputs.ForwardedBytes) / (double)settings.OutboxBytesMax),
+            (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes)) / (double)settings.OutboxBytesMax),
         Math.Max(waiting.Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
 
     public void Add(WaitingRecord record)

@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// Tracks the module calls of one shard's stations: pending calls (from trigger to outcome), running calls, and timed-out calls whose code is still
-/// running.
+/// Tracks the calls of one shard's stations and batch handlers: pending calls (from trigger to outcome), running calls, and timed-out calls whose
+/// code is still running.
 /// </summary>
 /// <param name="carefulCheckpoints">A value above 0 enables write-ahead attempts, because the previous owner may have crashed during calls. A call
 /// then starts only after the checkpoint that records its attempt has committed. Otherwise a module that kills the process would do so forever
@@ -15,11 +15,11 @@ namespace Analytics.Actors.Core.Stations;
 /// their idle timeout. With 0, a call that had started counts as interrupted and not as an attempt.</param>
 internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints = 0)
 {
-    private readonly Dictionary<long, (Station Station, Trigger Trigger)> pending = [];
+    private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger)> pending = [];
     private readonly HashSet<CallId> running = [];
 
     // With the place that each keeps taken.
-    private readonly Dictionary<CallId, (Station Station, string Module)> stuck = [];
+    private readonly Dictionary<CallId, (ICallOwner Owner, string Module)> stuck = [];
 
     // Begun, and waiting for a checkpoint; the first ones for that which is under way.
     private readonly List<ModuleCall> withheld = [];
@@ -46,7 +46,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     public int PendingCount => pending.Count;
 
     /// <summary>The earliest input capture time of any pending call, in ms; null if no pending call has its input yet.</summary>
-    public long? OldestPendingMs => pending.Values.Min(call => call.Trigger.Captured?.TimeMs);
+    public long? OldestPendingMs => pending.Values.Min(call => call.Owner.InputMsOf(call.Trigger));
 
     public int RunningCount => running.Count;
 
@@ -70,7 +70,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     /// <summary>The isolated call has not ended, or its outcome has not been committed. Until then a crash would count against it.</summary>
     public bool IsIsolating => isolated is not null && (running.Contains(IdOf(isolated)) || isolatedOutcome != IsolatedOutcome.None);
 
-    public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(place => (place.Station.Id, place.Module));
+    public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(place => (place.Owner.Id, place.Module));
 
     /// <summary>No call begins any more: the shard is being given up.</summary>
     public bool IsClosed { get; private set; }
@@ -80,14 +80,14 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
     public long NextTrigger() => NextTriggerId++;
 
-    public void Add(Trigger trigger, Station station) => pending[trigger.Id] = (station, trigger);
+    public void Add(Trigger trigger, ICallOwner owner) => pending[trigger.Id] = (owner, trigger);
 
     public void Remove(Trigger trigger) => pending.Remove(trigger.Id);
 
-    public bool TryFind(long triggerId, out Station station, out Trigger trigger)
+    public bool TryFind(long triggerId, out Trigger trigger)
     {
         var found = pending.TryGetValue(triggerId, out var pair);
-        (station, trigger) = found ? pair : (null!, null!);
+        trigger = pair.Trigger;
         return found;
     }
 
@@ -101,14 +101,14 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         suspects.Enqueue(trigger);
     }
 
-    /// <summary>Starts the call that has waited longest for isolation, and returns its station. Requires <see cref="HasSuspect"/>.</summary>
-    public Station StartIsolated(long nowMs)
+    /// <summary>Starts the call that has waited longest for isolation, and returns its owner. Requires <see cref="HasSuspect"/>.</summary>
+    public ICallOwner StartIsolated(long nowMs)
     {
         isolated = suspects.Dequeue();
         isolated.AwaitsIsolation = false;
-        var station = pending[isolated.Id].Station;
-        station.StartIsolatedCall(nowMs);
-        return station;
+        var owner = pending[isolated.Id].Owner;
+        owner.StartIsolatedCall(nowMs);
+        return owner;
     }
 
     /// <summary>Leaves the calls that the host has not received to the next owner.</summary>
@@ -127,26 +127,27 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         else outputs.Calls.Add(call);
     }
 
-    /// <summary>A call ended. Returns the station that has heard of it; null: none wants to know any more.</summary>
+    /// <summary>Passes the outcome of a call to its owner and returns that owner; null if the outcome is no longer needed.</summary>
     /// <param name="releases">False for a call past its time whose code still runs: its place stays taken.</param>
-    public Station? Returned(CallId call, CallOutcome outcome, bool releases, long nowMs)
+    public ICallOwner? Returned(CallId call, CallOutcome outcome, bool releases, long nowMs)
     {
         if (call.Epoch != outputs.Epoch) return null;
         // Its station was paused or forgotten meanwhile: nobody wants the answer, but the place is free now.
         if (!running.Remove(call)) return releases ? Released(call, nowMs) : null;
-        if (!TryFind(call.Trigger, out var station, out var trigger)) return null;
-        if (!releases) stuck[call] = (station, trigger.Module);
+        if (!pending.TryGetValue(call.Trigger, out var found)) return null;
+        var (owner, trigger) = found;
+        if (!releases) stuck[call] = (owner, trigger.Module);
         if (trigger == isolated) isolatedOutcome = IsolatedOutcome.Unsaved;
-        station.CallReturned(trigger, outcome, releases, nowMs);
-        return station;
+        owner.CallReturned(trigger, outcome, releases, nowMs);
+        return owner;
     }
 
     /// <summary>The code of a call past its time has returned; the same.</summary>
-    public Station? Released(CallId call, long nowMs)
+    public ICallOwner? Released(CallId call, long nowMs)
     {
         if (!stuck.Remove(call, out var place)) return null;
-        place.Station.CallReleased(place.Module, nowMs);
-        return place.Station;
+        place.Owner.CallReleased(place.Module, nowMs);
+        return place.Owner;
     }
 
     /// <summary>Nobody wants the answer of a call that runs any more, but its code does: it keeps its place until it returns.</summary>
@@ -161,7 +162,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
     /// <summary>Returns the id of the first batch that waits for a running call; empty if there is none.</summary>
     public string BatchOf(CallId call) =>
-        call.Epoch == outputs.Epoch && TryFind(call.Trigger, out _, out var trigger) && trigger.Batches.Count > 0 ? trigger.Batches[0].BatchId : "";
+        call.Epoch == outputs.Epoch && TryFind(call.Trigger, out var trigger) && trigger.Batches.Count > 0 ? trigger.Batches[0].BatchId : "";
 
     public void Hold() => IsHolding = true;
 

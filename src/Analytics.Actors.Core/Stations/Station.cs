@@ -19,7 +19,7 @@ namespace Analytics.Actors.Core.Stations;
 /// </summary>
 /// <remarks>Invariants: Calls of one module never overlap. Every batch that an event refers to receives exactly one outcome. A trigger's input is the
 /// content of the windows when it fired, regardless of when the call runs.</remarks>
-internal sealed partial class Station
+internal sealed partial class Station : ICallOwner
 {
     private const string RemovedReason = "a record without a value (tombstone) deleted the station's data for this topic";
 
@@ -320,7 +320,7 @@ internal sealed partial class Station
     }
 
     /// <summary>Starts the call that waited for isolation. The node has no other call in progress.</summary>
-    internal void StartIsolatedCall(long nowMs) => calls.Start(this, nowMs);
+    public void StartIsolatedCall(long nowMs) => calls.Start(this, nowMs);
 
     internal void Saved()
     {

@@ -236,7 +236,7 @@ internal struct StationCalls
                 var module = modules[queue.Name];
                 trigger.Awaits.RemoveAll(id =>
                 {
-                    if (!station.Context.Calls.TryFind(id, out _, out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic)) return true;
+                    if (!station.Context.Calls.TryFind(id, out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic)) return true;
                     before.Dependents.Add(trigger);
                     return false;
                 });
@@ -245,11 +245,11 @@ internal struct StationCalls
         }
     }
 
-    private static long RetryDelayMs(ModuleConfiguration module, Trigger trigger) => module.RetryDelayMs << Math.Min(trigger.Attempts - 1, 10);
+    internal static long RetryDelayMs(ModuleConfiguration module, Trigger trigger) => module.RetryDelayMs << Math.Min(trigger.Attempts - 1, 10);
 
     // After this many process crashes, a call has one attempt left and runs alone. Only a crash during that attempt proves that the call is the
     // cause.
-    private static int CrashesBeforeIsolation(ModuleConfiguration module) => Math.Max(1, module.Retries);
+    internal static int CrashesBeforeIsolation(ModuleConfiguration module) => Math.Max(1, module.Retries);
 
     // Returns false if the input cannot be built. The call has then failed without running.
     private bool TryStart(Station station, ModuleQueue queue, Trigger trigger, long nowMs)

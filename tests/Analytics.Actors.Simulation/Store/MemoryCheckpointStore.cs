@@ -286,7 +286,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
                 ReleasedGracefully = releasedInOrder,
                 MinVersion = Rules,
                 ShardState = Copy(state),
-                Entities = [.. InOrder(entities.Where(row => row.Key.Kind is EntityKind.Batch or EntityKind.Global))],
+                Entities = [.. InOrder(entities.Where(row => row.Key.Kind is EntityKind.Batch or EntityKind.Global or EntityKind.HandlerCall))],
                 Positions = [.. positions.Values.OrderBy(position => position.Partition)],
                 DedupOffsets = [.. marks.Values.OrderBy(mark => mark.Log).ThenBy(mark => mark.Source, Utf8Order.Instance)],
                 Outbox = [.. outbox.OrderBy(destination => destination.Key).SelectMany(destination => destination.Value.Values).Select(Copied)],

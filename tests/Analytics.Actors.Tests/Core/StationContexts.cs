@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
@@ -20,9 +21,11 @@ internal static class StationContexts
         var outputs = new ShardOutputs(new ShardId(0), new Epoch(1), settings);
         var calls = new CallRegister(outputs);
         var logs = new PartitionCursors(settings, outputs, 0);
-        var batches = new BatchRegister(settings, outputs, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), logs.IsAhead);
+        var handlers = new BatchHandlers(settings, outputs, calls);
+        var batches = new BatchRegister(
+            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), logs.IsAhead);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
-        var progress = new SourceProgress(settings, outputs.Shard, logs, new ShardBacklog(settings, outputs, calls), 0);
+        var progress = new SourceProgress(settings, outputs.Shard, logs, new ShardBacklog(settings, outputs, calls, handlers), 0);
         return new StationContext(
             pipeline, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
     }

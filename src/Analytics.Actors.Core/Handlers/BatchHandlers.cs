@@ -1,0 +1,143 @@
+using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Core.Handlers;
+
+/// <summary>The pending batch handler calls of one shard, with one queue per module.</summary>
+/// <remarks>Invariant: a call is stored by the checkpoint that ends its batch revision, and is deleted by the checkpoint that holds its upload or its
+/// dead letter. Each revision therefore has one final outcome, however often the handler runs.</remarks>
+internal sealed class BatchHandlers : IBatchHandlers
+{
+    private readonly PipelineConfiguration pipeline;
+    private readonly ShardOutputs outputs;
+    private readonly CallRegister register;
+    private readonly HandlerRows rows;
+    private readonly HandlerOutcomes outcomes;
+    private readonly HandlerQueue[] queues;
+    private readonly Dictionary<string, HandlerQueue> queuesByModule = new(StringComparer.Ordinal);
+
+    public BatchHandlers(ShardSettings settings, ShardOutputs outputs, CallRegister register)
+    {
+        (pipeline, this.outputs, this.register) = (settings.Pipeline, outputs, register);
+        rows = new HandlerRows(settings.HasStore);
+        outcomes = new HandlerOutcomes(outputs);
+        foreach (var module in pipeline.Modules.Values.Where(module => module is { Enabled: true, Handler: not null }))
+            queuesByModule.Add(module.Name, new HandlerQueue(module, register, rows, outcomes));
+        queues = [.. queuesByModule.Values];
+    }
+
+    public IReadOnlyList<HandlerQueue> Queues => queues;
+
+    public int PendingCount => queues.Sum(queue => queue.Calls.Count);
+
+    public bool IsDirty => rows.IsDirty;
+
+    /// <summary>The size of the results that wait for handlers.</summary>
+    public long Bytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (var queue in queues) bytes += queue.Bytes;
+            return bytes;
+        }
+    }
+
+    /// <summary>When the next call may start, in ms; null if none waits for the time.</summary>
+    public long? NextDueMs
+    {
+        get
+        {
+            long? due = null;
+            foreach (var queue in queues) due = DueTimes.Earlier(due, queue.NextDueMs);
+            return due;
+        }
+    }
+
+    public long Add(ModuleConfiguration module, in PendingBatch batch, string station, int revision, byte[] upload, TraceParents traces, long nowMs) =>
+        Add(new HandlerCallState
+        {
+            Module = module.Name,
+            OutputTopic = module.OutputTopic,
+            Batch = BatchStateMessage.ToMessage(batch with { TraceParent = null, RecordMs = 0 }),
+            Station = batch.IsHome ? station : "",
+            Revision = revision,
+            Upload = UnsafeByteOperations.UnsafeWrap(upload),
+            TraceParents = { traces.All },
+        }, nowMs);
+
+    /// <summary>Queues the call of a dead letter again, behind the calls that are pending.</summary>
+    public void Replay(DeadLetter letter, long nowMs)
+    {
+        var (module, batchId, revision) = HandlerCall.Identify(letter);
+        Add(new HandlerCallState
+        {
+            Module = module,
+            OutputTopic = letter.Source.Topic,
+            Batch = new OpenBatch { BatchId = batchId },
+            Revision = revision,
+            Upload = UnsafeByteOperations.UnsafeWrap(letter.Bytes),
+            ReplayOf = $"{letter.Id}",
+        }, nowMs);
+    }
+
+    /// <summary>
+    /// Restores the calls that a takeover has read. Calls whose handler was removed end now, so that no later upload overtakes them. The other calls
+    /// start with <see cref="TimePassed"/>.
+    /// </summary>
+    public void Restore(IEnumerable<EntityState> entities, long nowMs)
+    {
+        foreach (var call in HandlerRows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register.NextTrigger)) Enqueue(call, nowMs);
+    }
+
+    public void TimePassed(long nowMs)
+    {
+        foreach (var queue in queues) queue.Start(nowMs);
+    }
+
+    /// <summary>See <see cref="HandlerQueue.LimitTimers"/>.</summary>
+    public void LimitTimers(long nowMs)
+    {
+        foreach (var queue in queues) queue.LimitTimers(nowMs);
+    }
+
+    /// <summary>See <see cref="HandlerQueue.Interrupt"/>.</summary>
+    public void Interrupt()
+    {
+        foreach (var queue in queues) queue.Interrupt();
+    }
+
+    public void TakeChanged(List<EntityState> entities) => rows.TakeChanged(entities);
+
+    private long Add(HandlerCallState state, long nowMs)
+    {
+        (state.Sequence, state.CreatedMs) = (register.NextTrigger(), nowMs);
+        var call = new HandlerCall(HandlerRows.KeyOf(outputs.Shard, state.Sequence), state, state.Sequence);
+        outputs.Raise(new HandlerCallQueued(outputs.Shard, state.Module, call.BatchId, state.Revision, state.Upload.Memory));
+        rows.Change(call);
+        Enqueue(call, nowMs)?.Start(nowMs);
+        return state.Sequence;
+    }
+
+    // Returns null if the pipeline has no handler for the call, which has then ended.
+    private HandlerQueue? Enqueue(HandlerCall call, long nowMs)
+    {
+        if (queuesByModule.TryGetValue(call.State.Module, out var queue))
+        {
+            queue.Add(call);
+            return queue;
+        }
+
+        rows.Delete(call);
+        outcomes.FinishWithoutHandler(call, pipeline.Modules.GetValueOrDefault(call.State.Module) is { Enabled: true } module ? module : null, nowMs);
+        return null;
+    }
+}

@@ -1,0 +1,66 @@
+using System.Buffers.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Windows.Shaping;
+
+namespace Analytics.Actors.Core.Handlers;
+
+/// <summary>
+/// A pending call of a batch handler for one revision of a batch. It holds the upload that the module would send without a handler. That upload is
+/// the source of the handler's input, the content of the dead letter if the call fails, and the output if the handler is removed.
+/// </summary>
+internal sealed class HandlerCall
+{
+    private static readonly string[] Fields = ["batch_id", "module", "results", "failed", "missing", "expected_count", "revision"];
+
+    private static readonly DataQuality NoTopics = new()
+    {
+        AvailableTopics = [], MissingTopics = [], FailedTopics = [], TotalTopics = 0, AgeSeconds = [], Overwritten = [],
+    };
+
+    /// <param name="triggerId">A number that the shard has not given to any other call.</param>
+    public HandlerCall(string key, HandlerCallState state, long triggerId)
+    {
+        (Key, State) = (key, state);
+        Trigger = new Trigger(triggerId, state.Module);
+        Trigger.AddBatch(BatchStateMessage.FromMessage(state.Batch));
+        foreach (var trace in state.TraceParents) Trigger.AddTrace(trace);
+    }
+
+    /// <summary>The key of the call's row.</summary>
+    public string Key { get; }
+
+    /// <summary>The part of the call that never changes.</summary>
+    public HandlerCallState State { get; }
+
+    /// <summary>Counts the attempts, and identifies the call in the <see cref="CallRegister"/>.</summary>
+    public Trigger Trigger { get; }
+
+    public string BatchId => State.Batch.BatchId;
+
+    /// <summary>Whether a checkpoint has taken the call's row, and the row of its attempts.</summary>
+    public bool HasRow { get; set; }
+    public bool HasAttemptsRow { get; set; }
+
+    /// <summary>Returns the handler's input. Its fields are slices of the upload.</summary>
+    public ModuleInput ToInput()
+    {
+        var upload = JsonFragment.Parse(State.Upload.Memory);
+        // The legacy upload format calls the list "results", and the current format calls it "stations".
+        var values = Array.ConvertAll(Fields, name => upload.GetJson(name) is { IsEmpty: false } value ? value : upload.GetJson("stations"));
+        return new ModuleInput(BatchId, State.CreatedMs, [new TopicFragment(State.OutputTopic, new JsonFragment(Fields, values))], NoTopics);
+    }
+
+    /// <summary>Returns the module, batch id and revision of the upload in a dead letter with the reason <see cref="DeadLetter.HandlerFailed"/>.</summary>
+    public static (string Module, string BatchId, int Revision) Identify(DeadLetter letter)
+    {
+        var upload = JsonFragment.Parse(letter.Bytes);
+        return (TextOf("module"), TextOf("batch_id"), Utf8Parser.TryParse(upload.GetJson("revision").Span, out int revision, out _) ? revision : 0);
+
+        string TextOf(string name) => JsonElement.Parse(upload.GetJson(name).Span).GetString()!;
+    }
+}

@@ -1,0 +1,77 @@
+using System.Globalization;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Protocol;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Core.Handlers;
+
+/// <summary>
+/// Collects the rows of pending handler calls for the next checkpoint. A call's results are written once. Its attempts have a small row of their own,
+/// so that a retry does not write the results again. A call that ends before the next checkpoint writes nothing.
+/// </summary>
+internal sealed class HandlerRows(bool hasStore)
+{
+    private const string AttemptsSuffix = "\u001fattempts";
+
+    private readonly HashSet<HandlerCall> changed = [];
+    private readonly List<EntityState> deleted = [];
+
+    public bool IsDirty => changed.Count > 0 || deleted.Count > 0;
+
+    /// <summary>Returns the key of a new call. The shard is part of the key, because resharding merges the rows of several shards.</summary>
+    public static string KeyOf(ShardId shard, long sequence) => string.Create(CultureInfo.InvariantCulture, $"{shard.Value}.{sequence}");
+
+    /// <summary>Returns the key of the call that a row belongs to, and whether the row holds the call's attempts.</summary>
+    public static (string Call, bool IsAttempts) CallOf(string key) =>
+        key.EndsWith(AttemptsSuffix, StringComparison.Ordinal) ? (key[..^AttemptsSuffix.Length], true) : (key, false);
+
+    /// <summary>Reads rows in any order, and returns the calls in the order in which they were queued.</summary>
+    public static List<HandlerCall> Load(IEnumerable<EntityState> rows, Func<long> nextTrigger)
+    {
+        var states = rows.ToDictionary(row => row.Key, row => row.State!, StringComparer.Ordinal);
+        List<HandlerCall> calls = [];
+        foreach (var (key, state) in states.Where(row => !CallOf(row.Key).IsAttempts)
+            .Select(row => (row.Key, State: HandlerCallState.Parser.ParseFrom(row.Value)))
+            .OrderBy(row => row.State.Sequence).ThenBy(row => row.Key, StringComparer.Ordinal))
+        {
+            // Calls that resharding has merged may have the same sequence, so each owner numbers the calls again.
+            var call = new HandlerCall(key, state, nextTrigger()) { HasRow = true };
+            calls.Add(call);
+            if (!states.TryGetValue(key + AttemptsSuffix, out var bytes)) continue;
+            var attempts = HandlerAttemptsState.Parser.ParseFrom(bytes);
+            (call.Trigger.Attempts, call.Trigger.Failures, call.HasAttemptsRow) = (attempts.Attempts, attempts.Failures, true);
+        }
+
+        return calls;
+    }
+
+    public void Change(HandlerCall call)
+    {
+        if (hasStore) changed.Add(call);
+    }
+
+    public void Delete(HandlerCall call)
+    {
+        changed.Remove(call);
+        if (call.HasRow) deleted.Add(new EntityState(EntityKind.HandlerCall, call.Key, null));
+        if (call.HasAttemptsRow) deleted.Add(new EntityState(EntityKind.HandlerCall, call.Key + AttemptsSuffix, null));
+    }
+
+    public void TakeChanged(List<EntityState> entities)
+    {
+        if (!IsDirty) return;
+        entities.AddRange(deleted);
+        foreach (var call in changed)
+        {
+            if (!call.HasRow) entities.Add(new EntityState(EntityKind.HandlerCall, call.Key, call.State.ToByteArray()));
+            call.HasRow = true;
+            call.HasAttemptsRow |= call.Trigger.Attempts > 0;
+            if (!call.HasAttemptsRow) continue;
+            var attempts = new HandlerAttemptsState { Attempts = call.Trigger.Attempts, Failures = call.Trigger.Failures };
+            entities.Add(new EntityState(EntityKind.HandlerCall, call.Key + AttemptsSuffix, attempts.ToByteArray()));
+        }
+
+        deleted.Clear();
+        changed.Clear();
+    }
+}

@@ -1,0 +1,22 @@
+using Analytics.Actors.Core.Modules;
+
+namespace Analytics.Actors.Core.Stations;
+
+/// <summary>An actor whose calls the <see cref="CallRegister"/> tracks: a station, or the queue of a batch handler.</summary>
+internal interface ICallOwner
+{
+    /// <summary>The station id. Empty if the calls belong to no station.</summary>
+    string Id { get; }
+
+    /// <summary>Returns when the input of a pending call was captured, in ms; null if the call has no input yet.</summary>
+    long? InputMsOf(Trigger trigger) => trigger.Captured?.TimeMs;
+
+    /// <param name="releases">False for a timed-out call whose code is still running.</param>
+    void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs);
+
+    /// <summary>Signals that the code of a timed-out call has returned.</summary>
+    void CallReleased(string module, long nowMs);
+
+    /// <summary>Starts the call that has waited to run alone.</summary>
+    void StartIsolatedCall(long nowMs);
+}
