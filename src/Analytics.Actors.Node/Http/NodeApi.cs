@@ -58,7 +58,7 @@ internal static class NodeApi
             (picture, request) => ClusterMerge.Problems(picture, ProblemLimit(request)));
         OutcomeViews.Map(cluster, node);
         DeadLetterApi.Map(routes, node, peers);
-        new StationRoutes(cluster, node, node, StationFinder.Of(node, peers)).Map(routes);
+        new StationRoutes(cluster, node, node, node, StationFinder.Of(node, peers)).Map(routes);
         new MemberRoutes(node, peers).Map(routes);
         ConfigurationApi.Map(routes, node, node, peers);
         new ModuleRoutes(node, peers).Map(routes);

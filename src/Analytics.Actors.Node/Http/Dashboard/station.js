@@ -1,6 +1,7 @@
 import { card, count, get, h, link, moduleLink, moment, number, outcomeText, plural, since, span, steerButton, table, took, way } from "./parts.js";
 import { labelOr, timeChart } from "./chart.js";
 import { bandsOf, chartsOf, coursesOf, forecastOf, tariffOf, timeOf } from "./courses.js";
+import { stationHistory } from "./history.js";
 import { stationScores } from "./scores.js";
 
 const path = id => `api/v1/station?id=${encodeURIComponent(id)}`;
@@ -11,8 +12,9 @@ export async function station([id]) {
     get(`api/v1/station/why?id=${encodeURIComponent(id)}`).catch(failure => failure.status === 404 ? {} : Promise.reject(failure)),
     get(`api/v1/dead-letters?limit=10&station=${encodeURIComponent(id)}`).catch(() => []),
   ]);
+  const past = await stationHistory(id, shown, (result, key) => h("details", { "data-key": key }, h("summary", null, gist(result)), members(result)));
   const now = Date.now();
-  if (!shown) return { title: id, content: [h("h1", { class: "break" }, id), reasons(why), dead(letters)] };
+  if (!shown) return { title: id, content: [h("h1", { class: "break" }, id), reasons(why), past, dead(letters)] };
 
   const outputs = resultsOf(shown);
   const at = timeOf(shown.local_time);
@@ -32,6 +34,7 @@ export async function station([id]) {
       h("div", { class: "charts" }, charts),
       card("Results", "the latest outcome of each module", results(shown, outputs, now)),
       stationScores(shown.modules),
+      past,
       card("Module calls for the latest record", null, wave(shown)),
       plans.length > 0 && card("Forecasts and plans", null, h("div", { class: "charts" }, plans)),
       dead(letters),
@@ -50,7 +53,7 @@ function orders(shown) {
     shown.paused
       ? steerButton("Resume", "Resume", `New records of station ${shown.station} will trigger module calls again.`, "api/v1/station/resume", body, () => "Resumed.")
       : steerButton("Pause", "Pause", `Module calls for station ${shown.station} will be skipped, so batches do not wait for it. Its windows will still be updated.`, "api/v1/station/pause", body, () => "Paused."),
-    steerButton("Forget", "Forget", `The windows, pending calls and timers of station ${shown.station} will be deleted. Its next record re-creates the station.`, "api/v1/station/forget", body, () => "The station's state was deleted."));
+    steerButton("Forget", "Forget", `The windows, pending calls, timers and past results of station ${shown.station} will be deleted. Its next record re-creates the station.`, "api/v1/station/forget", body, () => "The station's state was deleted."));
 }
 
 // Of modules that others depend on the window holds the result; of the others the station keeps the last one.

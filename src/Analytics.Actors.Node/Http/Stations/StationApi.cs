@@ -142,20 +142,21 @@ internal static class StationApi
     /// Executes a command and responds once its effect has been committed. Returns 404 for an unknown station, and 409 if another node owns the
     /// station or the outcome is unknown.
     /// </summary>
-    public static async Task<IResult> ExecuteAsync(IAdminAccess node, HttpRequest request, StationCommand order)
+    public static async Task<IResult> ExecuteAsync(IAdminAccess node, IHistoryAccess history, HttpRequest request, StationCommand order)
     {
         var (id, by) = await CommandBody.ReadAsync(request, "id");
         if (node.Admin?.Stations is not { } desk) throw RequestRefusedException.NodeIsStarting();
         id = node.StationIdOf(id);
         var receipt = await desk.ExecuteAsync(id, order, by);
-        return receipt.Outcome switch
-        {
-            StationCommandOutcome.Done =>
-                JsonResponses.Json(
-                    new JsonObject { ["station"] = id, ["order"] = Name(order), ["by"] = by, ["shard"] = receipt.Shard.Value, ["node"] = node.Options.NodeId }),
-            StationCommandOutcome.UnknownStation => JsonResponses.Error(StatusCodes.Status404NotFound, receipt.Why),
-            _ => JsonResponses.Error(StatusCodes.Status409Conflict, receipt.Why),
-        };
+        var deletesHistory = order == StationCommand.Forget && HistoryApi.IsKept(history);
+        if (receipt.Outcome is not (StationCommandOutcome.Done or StationCommandOutcome.UnknownStation))
+            return JsonResponses.Error(StatusCodes.Status409Conflict, receipt.Why + (deletesHistory ? " Repeat the command to delete the history." : ""));
+        var isKnown = receipt.Outcome == StationCommandOutcome.Done;
+        if (deletesHistory) isKnown = await HistoryApi.ForgetAsync(history, id, hadState: isKnown);
+        if (!isKnown) return JsonResponses.Error(StatusCodes.Status404NotFound, receipt.Why);
+        var done = new JsonObject { ["station"] = id, ["order"] = Name(order), ["by"] = by, ["shard"] = receipt.Shard.Value, ["node"] = node.Options.NodeId };
+        if (deletesHistory) done["history_deleted"] = true;
+        return JsonResponses.Json(done);
     }
 
     public static string Name(StationCommand order) => order.ToString().ToLowerInvariant();

@@ -16,9 +16,9 @@ namespace Analytics.Actors.Node.Http.Stations;
 /// The station routes for the whole cluster. Queries and commands for one station go to the node that runs its shard. If that node does not respond,
 /// queries fall back to the owner's last checkpoint in the store.
 /// </summary>
-internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IAdminAccess admin, StationFinder finder)
+internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IAdminAccess admin, IHistoryAccess history, StationFinder finder)
 {
-    private const string Root = "/api/v1", Why = "/why";
+    private const string Root = "/api/v1", Why = "/why", History = "/history";
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -40,12 +40,15 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
         routes.MapGet($"{Root}/stations/{{id}}{Why}", (HttpRequest request) => ExplainAsync(request, IdOf(request)[..^Why.Length])).Needs(Right.Read);
         routes.MapGet($"{Root}/station", (HttpRequest request) => ShowAsync(request, request.Query["id"].ToString())).Needs(Right.Read);
         routes.MapGet($"{Root}/station{Why}", (HttpRequest request) => ExplainAsync(request, request.Query["id"].ToString())).Needs(Right.Read);
+        routes.MapGet($"{Root}/stations/{{id}}{History}", (HttpRequest request) => HistoryAsync(request, IdOf(request).TrimEnd('/')[..^History.Length]))
+            .Needs(Right.Read);
+        routes.MapGet($"{Root}/station{History}", (HttpRequest request) => HistoryAsync(request, request.Query["id"].ToString())).Needs(Right.Read);
         foreach (var order in Enum.GetValues<StationCommand>())
         {
             routes.MapPost($"{Root}/station/{StationApi.Name(order)}", async (HttpRequest request) =>
             {
                 var shard = node.Options.ShardOf(node.StationIdOf(await StationApi.StationOfAsync(request)));
-                return await cluster.AtOwnerAsync(request, shard, () => StationApi.ExecuteAsync(admin, request, order));
+                return await cluster.AtOwnerAsync(request, shard, () => StationApi.ExecuteAsync(admin, history, request, order));
             }).Needs(Right.Admin);
         }
     }
@@ -70,6 +73,12 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
         var (shown, silent) = await finder.ExplainAsync(id, ClusterRoutes.IsForNode(request), request.HttpContext.RequestAborted);
         if (silent.Length > 0) ClusterRoutes.SetUnreachable(request.HttpContext, [silent]);
         return JsonResponses.Json(shown);
+    }
+
+    private Task<IResult> HistoryAsync(HttpRequest request, string id)
+    {
+        CheckNamed(id);
+        return HistoryApi.ReadAsync(history, request, node.StationIdOf(id));
     }
 
     private static void CheckNamed(string id)

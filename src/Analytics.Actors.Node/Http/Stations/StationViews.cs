@@ -326,6 +326,8 @@ internal static class StationViews
         };
         if (module.Forecast is { } forecast)
             shown["scores"] = ScoreJson.Of(forecast.Of, station.Scores.FirstOrDefault(scores => scores.Module == module.Name).Totals);
+        if (module.HistoryMs is { } historyMs) shown["history_seconds"] = historyMs / 1000.0;
+        if (module is { HistoryMs: not null, Forecast: { } compared }) shown["forecast"] = ForecastViews.Of(compared, station);
         return shown;
     }
 

@@ -57,11 +57,12 @@ internal sealed class HistoryCommand(CliContext context)
         {
             // Only the node knows the pipeline's time zone.
             if (await node.GetAsync($"{path}&limit=1", cancellation).ConfigureAwait(false) is not { } first) return CommandRoot.Failed;
-            range = times.Read(parse, LocalClock.TryParse((string)first["time_zone"]!, out var zone) ? zone : LocalClock.Utc, view.Now.ToUnixTimeMilliseconds());
+            var zone = LocalClock.TryParse((string)first["time_zone"]!, out var named) ? named : LocalClock.Utc;
+            range = times.Read(parse, zone, view.Now.ToUnixTimeMilliseconds());
         }
 
         path += FormattableString.Invariant($"&since={range.SinceMs}&until={range.UntilMs}&limit={JsonResponses.MaxItems}");
-        if (await ReadAsync(node, path, cancellation).ConfigureAwait(false) is not var (id, results)) return CommandRoot.Failed;
+        if (await ReadAsync(node, path, cancellation).ConfigureAwait(false) is not ({ } id, { } results)) return CommandRoot.Failed;
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
         if (parse.GetValue(csv)) await HistoryCsv.WriteAsync(id, results, output, error).ConfigureAwait(false);
         else if (view.AsJson(parse)) await output.WriteLineAsync(JsonSerializer.Serialize(new { station = id, results }, Readable)).ConfigureAwait(false);

@@ -13,7 +13,8 @@ internal static partial class HistoryCsv
     // Results whose field names vary would otherwise make the output grow with the square of their number.
     private const int ColumnsMax = 2_000;
 
-    private static readonly string[] Leading = ["station_id", "module", "time", "batch_id", "revision", "version", "recomputed", "window_start", "forecast_start"];
+    private static readonly string[] Leading =
+        ["station_id", "module", "time", "batch_id", "revision", "version", "recomputed", "window_start", "forecast_start"];
 
     private static readonly CsvConfiguration Format = new(CultureInfo.InvariantCulture)
     {
@@ -26,7 +27,8 @@ internal static partial class HistoryCsv
     {
         var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels)).First(layout => layout.Root is not null);
         if (depth < int.MaxValue)
-            await error.WriteLineAsync($"The results have more than {ColumnsMax} different values, so lists and objects are written as JSON.").ConfigureAwait(false);
+            await error.WriteLineAsync($"The results have more than {ColumnsMax} different values, so lists and objects are written as JSON.")
+                .ConfigureAwait(false);
         List<string> names = [.. Leading];
         root!.Number("result", names);
         using var line = new StringWriter();
@@ -127,7 +129,8 @@ internal static partial class HistoryCsv
         }
 
         // The quotes keep the field "a.b" apart from the field "b" of "a".
-        private static string Step(string name) => name.AsSpan().ContainsAny('.', '[') ? $"['{name.Replace("'", "''", StringComparison.Ordinal)}']" : $".{name}";
+        private static string Step(string name) =>
+            name.AsSpan().ContainsAny('.', '[') ? $"['{name.Replace("'", "''", StringComparison.Ordinal)}']" : $".{name}";
 
         private Column Child(string step) => children.TryGetValue(step, out var child) ? child : children[step] = new Column();
     }

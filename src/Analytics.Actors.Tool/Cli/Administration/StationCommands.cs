@@ -82,7 +82,7 @@ internal sealed class StationCommands(CliContext desk)
                     .ConfigureAwait(false);
             return await look.ShowAsync(
                 parse, (node, stop) => node.PostAsync($"{Root}/station/{what}", new JsonObject { ["id"] = station, ["by"] = parse.GetValue(by) }, stop),
-                answer => $"Station \"{Visible(station)}\" (shard {answer["shard"]} on {answer["node"]}) {DescribeEffect(what)}",
+                answer => $"Station \"{Visible(station)}\" (shard {answer["shard"]} on {answer["node"]}) {DescribeEffect(what, answer)}",
                 cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -96,7 +96,7 @@ internal sealed class StationCommands(CliContext desk)
 
             "why" starts with OK if the station is healthy. Otherwise it lists each problem with the command to run next.
             "pause" skips module calls, so batches do not wait for the station. Its windows are still updated.
-            "forget" deletes the station's windows, pending calls and timers. The next record re-creates the station.
+            "forget" deletes the station's windows, pending calls, timers and history. The next record re-creates the station.
             "pause", "resume" and "forget" return after the change has been committed.
             """);
         return command;
@@ -172,10 +172,11 @@ internal sealed class StationCommands(CliContext desk)
         return string.Join('\n', text);
     }
 
-    private static string DescribeEffect(string order) => order switch
+    private static string DescribeEffect(string order, JsonNode answer) => order switch
     {
         "pause" => "is paused. Its windows are still updated, but module calls are skipped.",
         "resume" => "was resumed. Its next record triggers module calls again.",
+        _ when IsTrue(answer["history_deleted"]) => "was deleted with its history. Its next record re-creates it.",
         _ => "was deleted. Its next record re-creates it.",
     };
 
