@@ -96,7 +96,8 @@ class _MemoryLoader(SourceFileLoader):
         self._sources = sources
 
     def get_code(self, fullname: str) -> CodeType:
-        return compile(self._sources.read(self.path), self.path, "exec", dont_inherit=True)
+        code: CodeType = compile(self._sources.read(self.path), self.path, "exec", dont_inherit=True)
+        return code
 
 
 class DataFiles:
