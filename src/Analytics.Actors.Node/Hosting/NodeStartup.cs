@@ -104,7 +104,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
     private void RequireCodeForResharding(PipelineConfiguration pipeline)
     {
-        if (parts.AlignsShards && pipeline.Modules.Values.FirstOrDefault(module => module.Enabled && !context.Modules.IsInstalled(module.Name)) is { } absent)
+        var callable = pipeline.Modules.Values.Concat(pipeline.Handlers);
+        if (parts.AlignsShards && callable.FirstOrDefault(module => module.Enabled && !context.Modules.IsInstalled(module.Name)) is { } absent)
             throw new ReshardRefusedException(
                 $"Module {absent.Name} may have pending calls, but its code is not installed here. Run this command on a machine that runs a node.");
     }

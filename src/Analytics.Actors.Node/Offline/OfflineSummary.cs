@@ -97,8 +97,9 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
         called.Add(ended.Module);
         var key = (ended.Module, Kind: ended.Reason.Split(':', 2)[0]);
         if (failures.Count >= FailureKindsMax && !failures.ContainsKey(key)) key.Kind = "";
+        var subject = pipeline.Modules.ContainsKey(ended.Module) ? "station" : "batch";
         if (!failures.TryGetValue(key, out var tally))
-            failures.Add(key, tally = new Tally($"for station {OneLine(ended.Station)}: {OneLine(ended.Reason)}"));
+            failures.Add(key, tally = new Tally($"for {subject} {OneLine(ended.Station)}: {OneLine(ended.Reason)}"));
         tally.Count++;
     }
 

@@ -18,8 +18,11 @@ public sealed class PipelineRun
     // The virtual time that passes after the last record, so that pending timers fire.
     private const long SettleMs = 60_000;
 
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
+
     private readonly ConcurrentQueue<(string Module, ModuleInput Input)> calls = new();
     private readonly List<(string Module, JsonElement Value)> uploads = [];
+    private readonly List<(string Module, JsonElement Value)> results = [];
     private readonly List<(string Module, string Station, string Reason)> noResults = [];
     private readonly ConcurrentDictionary<(string Module, string Station), JsonElement> states = new();
 
@@ -33,24 +36,32 @@ public sealed class PipelineRun
     /// <param name="modules">Module instances to run. Each one replaces any other module of the same name.</param>
     /// <exception cref="BadArgumentsException">The pipeline is invalid. The message gives the location of the error.</exception>
     /// <exception cref="TraceInputException">A line of the records is invalid.</exception>
-    public static async Task<PipelineRun> OfAsync(string pipelineFile, string records, params IReadOnlyList<IModule> modules)
+    public static Task<PipelineRun> OfAsync(string pipelineFile, string records, params IReadOnlyList<IModule> modules) =>
+        OfAsync(pipelineFile, records, modules, []);
+
+    /// <inheritdoc cref="OfAsync(string, string, IReadOnlyList{IModule})" />
+    /// <param name="pipelineFile">The path of the pipeline file.</param>
+    /// <param name="records">The records, one per line.</param>
+    /// <param name="modules">Module instances to run. Each one replaces any other module of the same name.</param>
+    /// <param name="handlers">Batch handler instances to run. Each one replaces the handler that the pipeline declares for its module.</param>
+    public static async Task<PipelineRun> OfAsync(string pipelineFile, string records, IReadOnlyList<IModule> modules, IReadOnlyList<IBatchHandler> handlers)
     {
         var pipeline = InputFiles.Pipeline(pipelineFile);
         await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), Console.Error);
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
-        foreach (var module in modules) all[module.Name] = ModuleVersions.WithVersion(module);
+        foreach (var module in modules.Concat(handlers.Select(handler => new HandlerModule(handler))))
+            all[module.Name] = ModuleVersions.WithVersion(module);
         return Run(pipeline, all, "records", records);
     }
 
     /// <summary>Returns the inputs that the module was called with, in call order.</summary>
     public IReadOnlyList<ModuleInput> InputsOf(string module) => [.. calls.Where(call => call.Module == module).Select(call => call.Input)];
 
-    /// <summary>Returns the module's per-station results from all its uploads, in upload order.</summary>
-    public IReadOnlyList<JsonElement> ResultsOf(string module) =>
-        [.. UploadsOf(module)
-            .SelectMany(upload => upload.TryGetProperty("stations", out var stations) || upload.TryGetProperty("results", out stations)
-                ? [.. stations.EnumerateArray()]
-                : new[] { upload.GetProperty("output") })];
+    /// <summary>Returns the module's per-station results in upload order. For a module with a batch handler, these are the handler's inputs.</summary>
+    public IReadOnlyList<JsonElement> ResultsOf(string module) => [.. results.Where(result => result.Module == module).Select(result => result.Value)];
+
+    /// <summary>Returns the batches that the module's batch handler was called with, in call order. Each retry repeats its batch.</summary>
+    public IReadOnlyList<BatchResults> HandlerCallsOf(string module) => [.. InputsOf($"{module}.handler").Select(HandlerModule.Read)];
 
     /// <summary>Returns the uploads that would be written to the module's output topic, in order.</summary>
     public IReadOnlyList<JsonElement> UploadsOf(string module) => [.. uploads.Where(upload => upload.Module == module).Select(upload => upload.Value)];
@@ -81,14 +92,31 @@ public sealed class PipelineRun
             run.noResults.Add((call.GetProperty("module").GetString()!, call.GetProperty("station").GetString()!, call.GetProperty("reason").GetString()!));
         }
 
-        foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)))
+        HashSet<(string Module, string? Batch, int Revision)> handled = [];
+        foreach (var line in lines)
         {
-            using var effect = JsonDocument.Parse(line);
-            var value = effect.RootElement.GetProperty("value").Clone();
-            if (value.TryGetProperty("module", out var module)) run.uploads.Add((module.GetString()!, value));
+            if (line.StartsWith("{\"event\":\"upload\"", StringComparison.Ordinal)) run.AddUpload(JsonElement.Parse(line, Deep));
+            if (!line.StartsWith("{\"event\":\"handler\"", StringComparison.Ordinal)) continue;
+            var call = JsonElement.Parse(line, Deep);
+            var module = call.GetProperty("module").GetString()!;
+            if (handled.Add((module, call.GetProperty("batch").GetString(), call.GetProperty("revision").GetInt32())))
+                run.results.AddRange(call.GetProperty("results").EnumerateArray().Select(result => (module, result)));
         }
 
         return run;
+    }
+
+    private void AddUpload(JsonElement effect)
+    {
+        var value = effect.GetProperty("value");
+        var isCustom = effect.TryGetProperty("handler", out var name);
+        if (!isCustom && !value.TryGetProperty("module", out name)) return;
+        var module = name.GetString()!;
+        uploads.Add((module, value));
+        if (isCustom) return;
+        if (value.TryGetProperty("stations", out var stations) || value.TryGetProperty("results", out stations))
+            results.AddRange(stations.EnumerateArray().Select(result => (module, result)));
+        else results.Add((module, value.GetProperty("output")));
     }
 
     private sealed class Recorder(string name, IModule module, PipelineRun run) : IModule

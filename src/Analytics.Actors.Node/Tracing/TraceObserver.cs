@@ -14,9 +14,14 @@ internal sealed class TraceObserver(
     PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, IReadOnlySet<string> answeredByHand,
     Action<IReadOnlyList<(string Name, object Value)>> write, CancellationToken cancellation = default) : IOfflineObserver
 {
+    private static readonly string[] HandlerFields = ["revision", "results", "failed", "missing", "expected_count"];
+
     private readonly Dictionary<(string Module, string Station), Queue<ModuleCall>> waiting = [];
     private readonly Dictionary<string, string> firstSpellings = new(StringComparer.OrdinalIgnoreCase);
     private readonly SourceItems derived = new(pipeline);
+
+    // The module of each value that a batch handler has returned, until its upload. The value itself need not name the module.
+    private readonly List<(string Topic, string BatchId, string Module)> handled = [];
 
     // The derived items of the record that is being processed, by station or device.
     private ILookup<string, SourceItem>? currentItems;
@@ -25,6 +30,7 @@ internal sealed class TraceObserver(
     public bool SupplyOutcome(OfflineRunner runner, string module, string station, CallOutcome outcome)
     {
         if (!waiting.TryGetValue((module, station), out var calls) || !calls.TryDequeue(out var call)) return false;
+        NoteHandled(call, outcome);
         runner.Return(call.Id, outcome);
         return true;
     }
@@ -33,8 +39,16 @@ internal sealed class TraceObserver(
 
     CallOutcome? IOfflineObserver.OnCall(OfflineRunner runner, ModuleCall call)
     {
-        Print("call", ("module", call.Module.Name), ("station", call.Input.Station), ("batch", runner.BatchOf(call.Id) ?? ""),
-            ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()));
+        if (call.Module.HandlerOf is { } module)
+        {
+            Print("handler", [("module", module), ("batch", call.Input.Station), .. HandlerFields.Select(name => (name, (object)call.Input.GetJson(name)))]);
+        }
+        else
+        {
+            Print("call", ("module", call.Module.Name), ("station", call.Input.Station), ("batch", runner.BatchOf(call.Id) ?? ""),
+                ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()));
+        }
+
         if (answeredByHand.Contains(call.Module.Name))
         {
             var key = (call.Module.Name, call.Input.Station);
@@ -45,8 +59,11 @@ internal sealed class TraceObserver(
 
         var outcome = OfflineModules.Run(modules, call, cancellation);
         // The reason explains why no upload follows.
-        if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
+        if (outcome.Kind == CallOutcomeKind.Nothing && call.Module.HandlerOf is not null)
+            Print("no-upload", ("module", call.Module.HandlerOf), ("batch", call.Input.Station), ("reason", outcome.Reason));
+        else if (outcome is { Kind: CallOutcomeKind.Nothing, Reason.Length: > 0 })
             Print("nothing", ("module", call.Module.Name), ("station", call.Input.Station), ("reason", outcome.Reason));
+        NoteHandled(call, outcome);
         return outcome;
     }
 
@@ -65,6 +82,9 @@ internal sealed class TraceObserver(
                 break;
             case RecordFiltered skipped:
                 Print("skipped", ("topic", skipped.Topic));
+                break;
+            case Uploaded uploaded when TakeHandled(uploaded) is { } module:
+                Print("upload", ("topic", uploaded.Topic), ("key", uploaded.Key), ("handler", module), ("value", uploaded.Value));
                 break;
             case Uploaded uploaded:
                 Print("upload", ("topic", uploaded.Topic), ("key", uploaded.Key), ("value", uploaded.Value));
@@ -93,6 +113,20 @@ internal sealed class TraceObserver(
             default:
                 break;
         }
+    }
+
+    private void NoteHandled(ModuleCall call, CallOutcome outcome)
+    {
+        if (outcome.Kind == CallOutcomeKind.Result && call.Module.HandlerOf is { } module) handled.Add((call.Module.OutputTopic, call.Input.Station, module));
+    }
+
+    private string? TakeHandled(Uploaded uploaded)
+    {
+        var index = handled.FindLastIndex(value => (value.Topic, value.BatchId) == (uploaded.Topic, uploaded.Key));
+        if (index < 0) return null;
+        var module = handled[index].Module;
+        handled.RemoveAt(index);
+        return module;
     }
 
     // The event names only the Kafka topic. That name remains for lookup entries and OCPP frames, which go to a device and not to one declaration.

@@ -6,8 +6,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
-/// Relaxes the demo's checks for modules that are not built in, which may return no result or an error. The demo only requires that they were called,
-/// and reports their outcomes.
+/// Relaxes the demo's checks for modules that are not built in or have a batch handler, because their uploads need not name every station. The demo only
+/// requires that they were called, and reports their outcomes.
 /// </summary>
 internal static class CustomModuleCheck
 {
@@ -19,7 +19,7 @@ internal static class CustomModuleCheck
         Checks = [.. report.Checks.Select(check =>
         {
             var share = check.Passed ? null : report.Modules.FirstOrDefault(share => check.Name == CheckOf(share));
-            if (share is null || (BuiltIn.Contains(share.Module) && pipeline.Modules[share.Module].Code is null)) return check;
+            if (share is null || (BuiltIn.Contains(share.Module) && pipeline.Modules[share.Module] is { Code: null, Handler: null })) return check;
             var answers = calls.Where(call => call.Key.Module == share.Module).OrderBy(call => call.Key.Outcome, StringComparer.Ordinal).ToList();
             var gave = answers.Count == 0 ? "none (no calls)" : string.Join(", ", answers.Select(answer => $"{answer.Value} x {answer.Key.Outcome}"));
             var help = answers.Exists(answer => answer.Key.Outcome == "error")

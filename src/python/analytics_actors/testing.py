@@ -37,12 +37,24 @@ class Run:
         return [(call["station"], call["input"]) for call in calls]
 
     def uploads(self, module: str) -> List[Dict[str, Any]]:
-        """What went to the module's output topic."""
-        return [effect["value"] for effect in self.effects if effect["event"] == "upload" and effect["value"].get("module") == module]
+        """What went to the module's output topic. For a module with a batch handler, these are the handler's return values."""
+        return [effect["value"] for effect in self.effects if effect["event"] == "upload" and effect.get("handler", effect["value"].get("module")) == module]
 
     def results(self, module: str) -> List[Dict[str, Any]]:
-        """The module's results, a station each, ``station_id`` included."""
-        return [result for upload in self.uploads(module) for result in upload.get("stations", upload.get("results", [upload.get("output")]))]
+        """The module's results, a station each, ``station_id`` included. For a module with a batch handler, these are the handler's inputs."""
+        found: List[Dict[str, Any]] = []
+        handled = set()
+        for effect in self.effects:
+            if effect["event"] == "handler" and effect["module"] == module and (effect["batch"], effect["revision"]) not in handled:
+                handled.add((effect["batch"], effect["revision"]))
+                found += effect["results"]
+            elif effect["event"] == "upload" and "handler" not in effect and (upload := effect["value"]).get("module") == module:
+                found += upload.get("stations", upload.get("results", [upload.get("output")]))
+        return found
+
+    def handler_calls(self, module: str) -> List[Tuple[str, List[Dict[str, Any]]]]:
+        """The calls of a module's batch handler: (batch_id, results). Each retry repeats its batch."""
+        return [(effect["batch"], effect["results"]) for effect in self.effects if effect["event"] == "handler" and effect["module"] == module]
 
     def no_results(self, module: str) -> List[Tuple[str, str]]:
         """The calls of a module that returned ``NoResult``: (station_id, reason)."""

@@ -76,7 +76,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (mainLoop == "running") notes.AddRange(await NewStationNotesAsync(view.Stations).ConfigureAwait(false));
         if (view.LastLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastLetterMs) is { } ago && ago < DeadLetterAge)
             notes.Add($"A dead letter was created {Math.Max(0, ago.TotalSeconds):0} s ago. Run: analytics dead-letters list");
-        foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null }))
+        foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null }).Concat(node.Pipeline.Handlers))
         {
             notes.AddRange((modules.Modules.All.GetValueOrDefault(module.Name) as PythonModule)?.Workers.Status.Notes ?? []);
             if (WorkViews.Problem(modules, module) is { } reason && !isStarting) slight.Add($"Module {module.Name} is not running: {reason}");

@@ -97,6 +97,7 @@ internal static class WorkViews
                 })]),
             };
             if (module.Forecast is { } forecast) shown["scores"] = ScoreJson.Of(forecast.Of, VersionScores.Merge(scores[module.Name]));
+            if (module.Handler is { } handler) shown["handler"] = HandlerView.Of(node, handler, load?.GetValueOrDefault(handler.Name) ?? default);
             if (Problem(node, module) is { } problem) shown["problem"] = problem;
             return (JsonNode)shown;
         })]);
@@ -107,7 +108,9 @@ internal static class WorkViews
         !module.Enabled || !node.Options.Roles.Shard ? null
         : node.Modules.All.GetValueOrDefault(module.Name) is var code && code is MissingModule missing ? missing.Reason
         : (code as PythonModule)?.Workers.Status.Failure
-            ?? (node.Modules.IsInstalled(module.Name) ? null : "the pipeline sets no \"code\" for the module, and no module is registered under its name");
+            ?? (node.Modules.IsInstalled(module.Name) ? null
+                : module.HandlerOf is not null ? Core.Modules.CallOutcome.NoHandler
+                : "the pipeline sets no \"code\" for the module, and no module is registered under its name");
 
     public static JsonObject Counters(INodeInfo node, Dictionary<string, long> applied)
     {

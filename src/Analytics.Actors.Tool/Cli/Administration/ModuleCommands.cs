@@ -42,6 +42,7 @@ internal sealed class ModuleCommands(CliContext desk)
               analytics modules list --json | jq '.[] | select(.problems)'
 
             The version is the one that the code declares, or a hash of its file. All nodes should report the same version.
+            A row named MODULE.handler shows the module's batch handler.
             The "mean" column is the mean duration of a call since the nodes started.
             A second table compares each module that declares a "forecast" with the measured values and with "same time yesterday".
             """);
@@ -50,13 +51,13 @@ internal sealed class ModuleCommands(CliContext desk)
 
     internal static string Describe(JsonNode modules)
     {
-        var problems = modules.AsArray().SelectMany(module => (module!["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}"))
-            .ToList();
+        var lines = modules.AsArray().SelectMany(module => WithHandler(module!)).ToList();
+        var problems = lines.SelectMany(module => (module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}")).ToList();
         var table = Render(
             ["module", "state", "code…", "?version…", "?>processes", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
-            modules.AsArray().Select(module => (IReadOnlyList<string>)
+            lines.Select(module => (IReadOnlyList<string>)
             [
-                Text(module!["module"]), State(module), module["code"]?.ToString() ?? (IsTrue(module["installed"]) ? "built-in" : "-"),
+                Text(module["module"]), State(module), module["code"]?.ToString() ?? (IsTrue(module["installed"]) ? "built-in" : "-"),
                 module["versions"] is JsonObject { Count: > 0 } versions
                     ? string.Join(", ", versions.Select(version => versions.Count == 1 ? version.Key : $"{version.Key} on {version.Value}"))
                     : "-",
@@ -72,6 +73,19 @@ internal sealed class ModuleCommands(CliContext desk)
     internal static string CallDuration(double milliseconds) => milliseconds < 1
         ? string.Create(CultureInfo.InvariantCulture, $"{milliseconds * 1000:0} µs")
         : string.Create(CultureInfo.InvariantCulture, $"{milliseconds:0.0} ms");
+
+    // A batch handler has a row of its own, below its module.
+    private static IEnumerable<JsonNode> WithHandler(JsonNode module)
+    {
+        yield return module;
+        if (module["handler"]?.DeepClone() is not JsonObject handler) yield break;
+        var problems = handler["problems"] as JsonObject ?? [];
+        handler["module"] = $"{module["module"]}.handler";
+        handler["enabled"] = IsTrue(module["enabled"]);
+        handler["installed"] = problems.Count == 0;
+        handler["problems"] = new JsonArray([.. problems.Select(problem => (JsonNode)$"{problem.Key}: {problem.Value}")]);
+        yield return handler;
+    }
 
     private static string State(JsonNode module) =>
         !IsTrue(module["enabled"]) ? "disabled" : module["problems"] is JsonArray { Count: > 0 } ? "NOT RUNNING" : "running";
@@ -92,7 +106,7 @@ internal sealed class ModuleCommands(CliContext desk)
         var name = new Argument<string>("NAME") { Description = "Module name, as listed by \"modules list\"." };
         var by = NodeClient.By("Operator name to record in the event log.");
         var command =
-            new Command("reload", "Reload a module's code from its files on every node. A node that cannot load it keeps the previous code.") { name, by };
+            new Command("reload", "Reload a module's code and batch handler on every node. A node that cannot load them keeps the previous code.") { name, by };
         var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) => look.ShowAsync(
             parse, (node, stop) =>

@@ -48,6 +48,9 @@ internal static class ConfigCheck
             .. (pipeline.Configuration is { } given ? ModuleCatalog.WithoutCode(given) : []).Select(name =>
                 $"{file}: modules.{name}: warning: the module is enabled but has no \"code\" and is not built in, so it returns no results "
                 + $"({CallOutcome.NoCode})"),
+            .. (pipeline.Configuration?.Handlers ?? []).Where(handler => handler.Code is null).Select(handler =>
+                $"{file}: modules.{handler.HandlerOf}.batch.handler: warning: the value true requires an application that embeds the node and registers "
+                + "the handler. On any other node, every batch of the module becomes a dead letter"),
         ];
         if (json) WriteJson(problems, warnings, pipeline.Configuration, output);
         else if (problems.Count > 0) problems.ForEach(problem => error.WriteLine(problem));
@@ -64,10 +67,11 @@ internal static class ConfigCheck
         foreach (var (module, problem) in loader.CheckAsync(pipeline).GetAwaiter().GetResult())
         {
             const string Files = "files: ";
-            var declared = pipeline.Modules[module];
+            var declared = pipeline.Modules.GetValueOrDefault(module) ?? pipeline.Handlers.First(handler => handler.Name == module);
+            var path = $"modules.{declared.HandlerOf ?? module}";
             if (problem.StartsWith(Files, StringComparison.Ordinal))
-                problems.Add($"modules.{module}.files", string.Join(", ", declared.Files), problem[Files.Length..]);
-            else problems.Add($"modules.{module}.code", declared.Code!.ToString(), problem);
+                problems.Add($"{path}.files", string.Join(", ", declared.Files), problem[Files.Length..]);
+            else problems.Add($"{path}.{(declared.HandlerOf is null ? "code" : "batch.handler")}", declared.Code!.ToString(), problem);
         }
 
         return problems.Errors;

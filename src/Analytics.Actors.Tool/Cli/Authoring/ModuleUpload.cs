@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
@@ -28,7 +29,10 @@ internal sealed record ModuleUpload(
     /// <summary>True if <c>analytics recompute</c> published the results for a past batch.</summary>
     public bool IsRecomputed { get; init; }
 
-    int ITailItem.Count => Results.Count;
+    /// <summary>The value that a batch handler returned, or null if the record has a standard format.</summary>
+    public JsonObject? Payload { get; init; }
+
+    int ITailItem.Count => Payload is null ? Results.Count : 1;
 
     /// <summary>The number of results beyond the requested limit.</summary>
     public int Omitted { get; init; }
@@ -36,13 +40,16 @@ internal sealed record ModuleUpload(
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
 
     /// <summary>Returns null if the record is not an upload. Other applications may also write to the topic.</summary>
-    public static ModuleUpload? Read(in LogRecord record)
+    /// <param name="batchHeader">The header <c>aa-batch</c>. It is also the key of a batch's upload, whatever the value is.</param>
+    public static ModuleUpload? Read(in LogRecord record, string? batchHeader = null)
     {
         try
         {
             using var value = JsonDocument.Parse(record.Value, Deep);
             if (Read(value.RootElement) is not JsonObject upload) return null;
             var place = new TailPosition(record.TimestampMs, record.Partition.Partition, record.Offset);
+            if (batchHeader is not null && record.Key is { } key && Encoding.UTF8.GetString(key.Span) == batchHeader && !IsStandard(upload))
+                return new ModuleUpload(place, batchHeader, 1, null, [], [], [], 0) { Payload = upload };
             return Read(upload, place) is { } read ? read with
             {
                 Version = upload["version"]?.ToString(),
@@ -59,6 +66,7 @@ internal sealed record ModuleUpload(
     /// <summary>What it says of one station; null where that is nothing.</summary>
     public ModuleUpload? Of(string station)
     {
+        if (Payload is not null) return Names(Payload, station) ? this : null;
         var its = this with
         {
             Results = [.. Results.Where(result => result.Key == station)],
@@ -67,6 +75,19 @@ internal sealed record ModuleUpload(
         };
         return its.Results.Count + its.Failed.Count + its.Missing.Count == 0 ? null : its;
     }
+
+    // A handler may use some of the standard names, and its other fields must not be hidden then.
+    private static bool IsStandard(JsonObject upload) =>
+        (upload["stations"] ?? upload["results"]) is JsonArray
+        && ((string[])["batch_id", "module", "expected_count", "failed", "missing", "revision"]).All(upload.ContainsKey);
+
+    // The layout of a custom payload is unknown, so the station's id may be any key or string in it.
+    private static bool Names(JsonNode? node, string station) => node switch
+    {
+        JsonObject fields => fields.Any(field => field.Key == station || Names(field.Value, station)),
+        JsonArray items => items.Any(item => Names(item, station)),
+        _ => node?.GetValueKind() == JsonValueKind.String && node.ToString() == station,
+    };
 
     private static ModuleUpload? Read(JsonObject upload, TailPosition place)
     {

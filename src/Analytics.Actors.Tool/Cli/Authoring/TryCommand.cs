@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Models;
@@ -146,7 +147,7 @@ internal sealed class TryCommand
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
             throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
-        configured = log?.Select([wanted]) ?? EnableOnly(configured, wanted, isRecorded);
+        configured = log?.Select([wanted]) ?? OfflineModules.WithoutHandlers(EnableOnly(configured, wanted, isRecorded), [wanted]);
         await using var modules = LocalModules.Load(configured, options.Code, error, options.WorkersOf, text =>
         {
             // Why this one does not load is said once, at the end.

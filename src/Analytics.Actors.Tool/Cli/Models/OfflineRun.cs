@@ -66,8 +66,9 @@ internal static class OfflineRun
             if (outcome is not { Kind: CallOutcomeKind.Timeout }) timeouts.Remove(name);
             else if ((timeouts[name] = timeouts.GetValueOrDefault(name) + 1) == ConsecutiveTimeoutsMax)
             {
-                throw new TimeoutException($"{ConsecutiveTimeoutsMax} consecutive calls of module {name} {outcome.Value.Reason}, the last for station "
-                    + $"{call.Input.Station}. Fix the module, or raise its \"callTimeout\" in the pipeline.");
+                throw new TimeoutException($"{ConsecutiveTimeoutsMax} consecutive calls of module {name} {outcome.Value.Reason}, the last for "
+                    + $"{(call.Module.HandlerOf is null ? "station" : "batch")} {call.Input.Station}. "
+                    + "Fix the module, or raise its \"callTimeout\" in the pipeline.");
             }
 
             return outcome;

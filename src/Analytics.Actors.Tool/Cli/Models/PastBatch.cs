@@ -38,6 +38,8 @@ internal sealed record PastBatch(string Id, long TimeMs)
         using var log = new KafkaLog(target);
         if (RecomputeObserver.NumberedPrefix(pipeline, id, station) is not null)
         {
+            if (target.Pipeline.Modules[module.Name].Handler is not null)
+                throw Refused(id, "This id ends in a node's call counter, so only its upload has its time, and the batch handler has replaced that upload.");
             var outputs = await log.RangesAsync([module.OutputTopic], cancellation).ConfigureAwait(false);
             using var uploads = KafkaLog.Reader(target, outputs.Count == 0 ? [] : [outputs[Murmur2.Partition(id, outputs.Count)]], cancellation);
             return uploads.TakeAll().Where(fetched => fetched.Header(Core.Outputs.Header.Batch) == id)

@@ -47,9 +47,9 @@ internal sealed class PastCalls(
     /// <summary>Returns true if the call belongs to the range or can affect a call in it.</summary>
     public bool IsNeeded(ModuleCall call)
     {
-        var isShared = pipeline.Topics.GetValueOrDefault(call.Module.OutputTopic) is { Scope: TopicScope.Global };
+        var isShared = call.Module.HandlerOf is not null || pipeline.Topics.GetValueOrDefault(call.Module.OutputTopic) is { Scope: TopicScope.Global };
         return (isShared || call.Input.Station == (station ?? call.Input.Station)) && call.Input.TimeMs < UntilMs
-            && (call.Input.TimeMs >= FromMs || calledEarly.Contains(call.Module.Name));
+            && (call.Input.TimeMs >= FromMs || calledEarly.Contains(call.Module.HandlerOf ?? call.Module.Name));
     }
 
     /// <summary>Executes the call if it is needed. Call this method inside <see cref="WithStateAsync"/>.</summary>

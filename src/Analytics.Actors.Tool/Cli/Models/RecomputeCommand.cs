@@ -65,6 +65,7 @@ internal sealed class RecomputeCommand
         var request = new RecomputeRequest(
             history.Select([parse.GetValue(module)!]), target.PipelineVersion, parse.GetValue(module)!, range.SinceMs!.Value,
             Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1), parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
+        if (target.Pipeline.Modules[request.Name].Handler is not null) await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
         var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error) : null;
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
@@ -85,6 +86,13 @@ internal sealed class RecomputeCommand
         await (path == "-" ? error : output).WriteLineAsync($"Wrote {computed}{(path == "-" ? "" : $" to {path}")}.").ConfigureAwait(false);
         return CommandRoot.Done;
     }
+
+    // A custom payload has no field for the revision, so consumers could not tell a past result from a current one.
+    private static Task ExplainHandlerAsync(RecomputeRequest request, bool publishes, TextWriter error) => publishes
+        ? throw new BadArgumentsException(
+            $"--publish: Module {request.Name} has a batch handler, so {request.Module.OutputTopic} contains custom payloads. Its consumers could mistake "
+            + "a recomputed payload for a current one. Use --out FILE to get the recomputed results that the handler would receive.")
+        : error.WriteLineAsync($"Note: The batch handler of {request.Name} is not called. The output has the results in the standard upload format.");
 
     // These mistakes are refused before the long computation.
     private void CheckDestination(ParseResult parse)

@@ -41,7 +41,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {
-        if (calls.IsNeeded(call)) FirstCallMs.TryAdd(call.Module.Name, call.Input.TimeMs);
+        if (call.Module.HandlerOf is null && calls.IsNeeded(call)) FirstCallMs.TryAdd(call.Module.Name, call.Input.TimeMs);
         return calls.Run(call);
     }
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Cli.Administration;
@@ -61,6 +62,9 @@ internal sealed class ResultsCommand
 
             --json prints one line per station with the fields "time", "batch_id", "revision", "station", "outcome", "result" and, if known, "version"
             and "reason". With --recomputed, each line also has "recomputed": true. The outcome is result, failed or missing.
+
+            The upload of a batch handler is shown as it is. With --json, it is one line with the fields "time", "batch_id", "outcome" (with the value
+            "payload") and "payload". --station selects the payloads that contain the station id as a key or a string.
             """);
         return command;
     }
@@ -73,7 +77,8 @@ internal sealed class ResultsCommand
         var most = parse.GetValue(lines) ?? (range.SinceMs is null ? DefaultLines : LinesMax);
         await using var reader = new TopicTail<ModuleUpload>(
             platform.Kafka, platform.Group, "results", configured.OutputTopic,
-            (record, _) => range.Contains(record.TimestampMs) && ModuleUpload.Read(record) is { } upload && upload.IsRecomputed == isRecomputed
+            (record, headers) => range.Contains(record.TimestampMs)
+                && ModuleUpload.Read(record, FetchedRecord.Find(headers, Core.Outputs.Header.Batch)) is { } upload && upload.IsRecomputed == isRecomputed
                 ? only is null ? upload : upload.Of(only)
                 : null);
         var newest = await reader.NewestAsync(most, cancellation, range.SinceMs, range.UntilMs).ConfigureAwait(false);
@@ -160,7 +165,8 @@ internal sealed class ResultsCommand
             : $"No results for {module.Name}{(station is null ? "" : $" and station {station}")} "
                 + (isCutShort ? $"in the latest records of {module.OutputTopic}." : $"in {module.OutputTopic} yet.");
         var because = !module.Enabled ? " The module is disabled in the pipeline."
-            : ModuleCatalog.WithoutCode(platform.Pipeline).Contains(module.Name) ? " The pipeline specifies no code for the module." : "";
+            : ModuleCatalog.WithoutCode(platform.Pipeline).Contains(module.Name) ? " The pipeline specifies no code for the module."
+            : module.Handler is null ? "" : " The module has a batch handler, which uploads nothing if it returns no value or fails.";
         return $"""
             {why}{because}
             To find the cause:
@@ -173,6 +179,14 @@ internal sealed class ResultsCommand
 
     private static IEnumerable<string> JsonLines(ModuleUpload upload)
     {
+        if (upload.Payload is { } payload)
+        {
+            yield return Json(new JsonObject
+            {
+                ["time"] = upload.Place.TimeMs, ["batch_id"] = upload.Batch, ["outcome"] = "payload", ["payload"] = payload.DeepClone(),
+            });
+        }
+
         foreach (var (station, result) in upload.Results) yield return Line(station, "result", result.DeepClone());
         foreach (var failed in upload.Failed) yield return Line(failed, "failed", null);
         foreach (var missing in upload.Missing) yield return Line(missing, "missing", null);
@@ -205,6 +219,13 @@ internal sealed class ResultsCommand
     {
         var time = RecordTimestamp.Format(upload.Place.TimeMs);
         var revision = upload.Revision > 1 ? $", revision {upload.Revision}" : "";
+        if (upload.Payload is { } payload)
+        {
+            yield return Visible($"{time}  {upload.Batch}: payload of the batch handler");
+            yield return Screen.Truncate(Visible($"  {Json(payload)}"), width);
+            yield break;
+        }
+
         if (upload.Batch is null)
         {
             var window = upload.Window is null ? "" : $"window {upload.Window}{revision}  ";

@@ -38,7 +38,7 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     /// <summary>Starts the node, runs the demo and prints its report. Returns the exit code.</summary>
     public async Task<int> RunAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
-        var outputs = new OutputReader(broker.Topics.DeadLetters);
+        var outputs = new OutputReader(broker.Topics.DeadLetters, [.. pipeline.Handlers.Select(handler => handler.OutputTopic)]);
         var (view, table) = (new DemoView(cluster, outputs.Progress, pipeline, options.Duration), new LiveTable());
         using var showing = new CancellationTokenSource();
         var shown = Task.WhenAll(table.RunAsync(showing.Token), view.RunAsync(table, showing.Token));
@@ -128,8 +128,9 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         var frameDifferences = await run.Feed.DifferencesAsync().ConfigureAwait(false);
         var notStopped = await run.Cluster.StopAsync().ConfigureAwait(false);
         var energy = run.Fleet.Ledger.Compare(inputs.EnergyKwh);
-        var withoutResult = pipeline.Modules.Values.Where(module => module.Enabled).Select(module => (module.Name, Chargers: run.Fleet.Chargers
-            .Select(charger => charger.Site.Id).Where(id => !run.Outputs.HasResult(module.OutputTopic, id)).ToList())).ToList();
+        var withoutResult = pipeline.Modules.Values.Where(module => module is { Enabled: true, Handler: null })
+            .Select(module => (module.Name, Chargers: run.Fleet.Chargers
+                .Select(charger => charger.Site.Id).Where(id => !run.Outputs.HasResult(module.OutputTopic, id)).ToList())).ToList();
         var failedCalls = activity.Calls.Where(calls => calls.Key.Outcome is "error" or "timeout" && calls.Value > 0);
         return new OcppReport
         {

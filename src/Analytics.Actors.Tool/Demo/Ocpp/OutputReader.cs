@@ -6,7 +6,8 @@ using Analytics.Actors.Tool.Demo.Verification;
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>Collects the uploads and dead letters that a separate consumer reads from Kafka. This class is thread-safe.</summary>
-internal sealed class OutputReader(string deadLetterTopic) : IRecordSink
+/// <param name="customTopics">The output topics of modules with a batch handler. Their uploads are only counted.</param>
+internal sealed class OutputReader(string deadLetterTopic, IReadOnlyCollection<string> customTopics) : IRecordSink
 {
     private readonly Lock gate = new();
     private readonly HashSet<(string Topic, string Station)> results = [];
@@ -57,6 +58,7 @@ internal sealed class OutputReader(string deadLetterTopic) : IRecordSink
     private void ReadUpload(TopicPartition partition, long offset, ReadOnlyMemory<byte> value)
     {
         uploads++;
+        if (customTopics.Contains(partition.Topic)) return;
         try
         {
             using var upload = JsonDocument.Parse(value);

@@ -169,6 +169,13 @@ internal sealed class DemoLedger
             uploadsRead++;
             // An empty record holds nothing to compare.
             if (record.Value.IsEmpty) return;
+            // A batch handler chooses the format of its uploads.
+            if (module.Configuration.Handler is not null)
+            {
+                uploadsUnchecked++;
+                return;
+            }
+
             var (upload, fault) = Upload.Read(record.Value);
             if (upload is null)
             {
