@@ -11,6 +11,10 @@ internal interface IWorker
     /// <param name="traceParent">The trace context of the call; null: it is of no trace.</param>
     void Call(uint number, ModuleInput input, string? traceParent);
 
+    /// <summary>Calls a vectorized module with the inputs of different stations.</summary>
+    void Call(uint number, IReadOnlyList<ModuleInput> inputs, string? traceParent) =>
+        throw new NotSupportedException("This worker does not run vectorized modules.");
+
     /// <summary>The call's time is up: it is asked to end. Only code that waits can hear it.</summary>
     void Cancel(uint number);
 

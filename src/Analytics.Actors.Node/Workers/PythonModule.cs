@@ -29,7 +29,8 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
     {
         this.module = module;
         Workers = new WorkerGroup(
-            limits, listener => new WorkerProcess(Start(code.Interpreter), Define(code, limits.Threads), listener), log, time, () => WorkerProcess.MemoryShare);
+            limits, listener => new WorkerProcess(Start(code.Interpreter), Define(code, limits.Threads), listener), log, time, () => WorkerProcess.MemoryShare,
+            isVectorized: module.MaxStations > 0);
     }
 
     public string Name => module.Name;
@@ -78,6 +79,7 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
         ["sharesSettings"] = module.SharesSettings,
         ["sharesFile"] = module.SharesFile,
         ["threads"] = threads,
+        ["vectorized"] = module.MaxStations > 0,
         ["files"] = JsonSerializer.SerializeToNode(code.Files),
         ["declaration"] = code.Declaration,
         ["sources"] = JsonSerializer.SerializeToNode(Workers.PinnedSources),

@@ -16,13 +16,23 @@ internal readonly record struct CallReport(CallOutcome? Outcome, TimeSpan Took, 
 /// </summary>
 /// <remarks>The executor's lock guards this object and is held while a timeout is reported, so the report that the code has returned never comes
 /// first.</remarks>
-internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> answer)
+internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> answer, CallGroup? group = null)
 {
     // 0 while it waits.
     private long begunAt;
     private Activity? activity;
 
+    /// <summary>For a group, this is its first call, which supplies the timeout.</summary>
     public ModuleCall Call => order;
+
+    /// <summary>The calls that this call of a vectorized module serves, or null for the call of one station.</summary>
+    public CallGroup? Group => group;
+
+    /// <summary>The calls that status and metrics count for this call. A group that has timed out counts once, because its calls may run elsewhere.</summary>
+    public IEnumerable<ScheduledCall> Counted => Group is null || IsTimedOut ? [this] : Group.Calls;
+
+    /// <summary>True if the outcome is no longer needed.</summary>
+    public bool IsDropped { get; private set; }
 
     /// <summary>Its time was up before its code returned.</summary>
     public bool IsTimedOut { get; private set; }
@@ -33,10 +43,19 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
     /// <summary>How long its code has run past its time; less than nothing while it has time.</summary>
     public TimeSpan Overdue(TimeProvider time) => Elapsed(time) - TimeSpan.FromMilliseconds(order.Module.CallTimeoutMs);
 
-    public void Begin(TimeProvider time) => begunAt = time.GetTimestamp();
+    public void Begin(TimeProvider time)
+    {
+        begunAt = time.GetTimestamp();
+        if (Group is null) return;
+        foreach (var call in Group.Calls) call.begunAt = begunAt;
+    }
+
+    /// <summary>Marks the call if it is not wanted, and returns <see cref="IsDropped"/>. A group is wanted as long as one of its calls is.</summary>
+    public bool Drop(Predicate<ModuleCall> unwanted) =>
+        IsDropped |= Group is null ? unwanted(order) : Group.Calls.Count(call => call.Drop(unwanted)) == Group.Calls.Count;
 
     /// <summary>Its code goes to where it runs: the trace that it is of, if any, hears of that. What ran before without an answer is not told.</summary>
-    public Activity? Trace() => activity = Traces.BeginCall(order);
+    public Activity? Trace() => Group is null ? activity = Traces.BeginCall(order) : Group.Trace();
 
     /// <summary>Resets the call to the queued state, so that it can run again.</summary>
     public void Requeue() => begunAt = 0;
@@ -46,9 +65,15 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
     public bool TimeOut(TimeProvider time)
     {
         if (IsTimedOut || Overdue(time) < TimeSpan.Zero) return false;
-        IsTimedOut = true;
-        answer(order, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {order.Module.CallTimeoutMs} ms"), Elapsed(time), false));
+        ReportTimeout(Elapsed(time));
         return true;
+    }
+
+    /// <summary>Reports a timeout while the code is still running. <see cref="End"/> must follow.</summary>
+    public void ReportTimeout(TimeSpan ran)
+    {
+        IsTimedOut = true;
+        answer(order, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {order.Module.CallTimeoutMs} ms"), ran, false));
     }
 
     /// <summary>Its code runs no more, or never will.</summary>

@@ -71,6 +71,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private readonly LinkedList<WorkerCall> waiting = new();
     private readonly Queue<WorkerCall> suspects = new();
     private readonly List<Slot> slots = [];
+
+    // Null unless the module is vectorized. Its calls wait here, and the other queues hold only groups that must run again unchanged.
+    private readonly GroupQueue? groups;
     private double averageMs = double.PositiveInfinity;
     private uint lastNumber;
     private long memorySeenAt;
@@ -87,8 +90,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     /// <param name="start">Begins a process, which tells this group what happens.</param>
     /// <param name="shareOfMemory">What a process may hold where the limits do not say it; null: anything.</param>
-    public WorkerGroup(WorkerLimits limits, Func<IWorkerListener, IWorker> start, WorkerLog log, TimeProvider time, Func<long?> shareOfMemory)
+    public WorkerGroup(
+        WorkerLimits limits, Func<IWorkerListener, IWorker> start, WorkerLog log, TimeProvider time, Func<long?> shareOfMemory, bool isVectorized = false)
     {
+        groups = isVectorized ? new GroupQueue() : null;
         (this.limits, this.start, this.log, this.time, this.shareOfMemory) = (limits, start, log, time, shareOfMemory);
         timer = time.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -126,13 +131,15 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         get { lock (gate) return code?.UnusedSettings ?? []; }
     }
 
+    private int Backlog => waiting.Count + suspects.Count + (groups?.ReadyGroups ?? 0);
+
     private bool HasReadyProcess => slots.Exists(slot => slot.IsReady);
 
     public IReadOnlyList<ScheduledCall> Running
     {
         get
         {
-            lock (gate) return [.. slots.SelectMany(RunningIn)];
+            lock (gate) return [.. slots.SelectMany(RunningIn).SelectMany(call => call.Counted)];
         }
     }
 
@@ -143,7 +150,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             lock (gate)
             {
                 var ahead = slots.SelectMany(slot => slot.Calls.Skip(limits.Threads));
-                return [.. waiting.Concat(suspects).Concat(ahead).CountBy(call => call.Call.Module.Name)];
+                var calls = waiting.Concat(suspects).Concat(ahead).SelectMany(call => call.Counted).Concat(groups?.Waiting ?? []);
+                return [.. calls.CountBy(call => call.Call.Module.Name)];
             }
         }
     }
@@ -166,7 +174,12 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         lock (gate)
         {
             if (isClosed) return;
-            foreach (var order in orders) waiting.AddLast(new WorkerCall(order, answer));
+            foreach (var order in orders)
+            {
+                if (groups is null) waiting.AddLast(new WorkerCall(order, answer));
+                else groups.Add(order, answer);
+            }
+
             Dispatch();
         }
     }
@@ -175,27 +188,26 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     {
         lock (gate)
         {
+            groups?.Drop(unwanted);
             for (var node = waiting.First; node is not null;)
             {
                 var next = node.Next;
-                if (unwanted(node.Value.Call)) waiting.Remove(node);
+                if (Discards(node.Value, unwanted)) waiting.Remove(node);
                 node = next;
             }
 
             for (var count = suspects.Count; count > 0; count--)
             {
                 var call = suspects.Dequeue();
-                if (!unwanted(call.Call)) suspects.Enqueue(call);
+                if (!Discards(call, unwanted)) suspects.Enqueue(call);
             }
 
             foreach (var slot in slots)
             {
-                foreach (var call in slot.Calls.Where(call => unwanted(call.Call)))
-                {
-                    call.IsDropped = true;
-                    slot.Worker.Cancel(call.Number);
-                }
+                foreach (var call in slot.Calls.Where(call => call.Drop(unwanted))) slot.Worker.Cancel(call.Number);
             }
+
+            if (groups is not null) Dispatch();
         }
     }
 
@@ -216,6 +228,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             isClosed = true;
             waiting.Clear();
             suspects.Clear();
+            groups?.Drop(_ => true);
             foreach (var slot in slots)
             {
                 if (slot.Calls.Count == 0) End(slot);
@@ -289,6 +302,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             if (slot.IsTooLarge) end = WorkerExit.Memory;
             // Nobody else can have taken it.
             if (end == WorkerExit.Memory && running.Count == 1) running[0].IsSuspect = true;
+            var isExpected = running.Exists(call => call.Group is { IsIsolating: true });
             var repeated = running.Where(call => !IsSettled(slot, call, how, end)).ToList();
             repeated.AddRange(slot.Calls.Skip(running.Count));
             for (var index = repeated.Count - 1; index >= 0; index--)
@@ -297,7 +311,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                 waiting.AddFirst(repeated[index]);
             }
 
-            if (!isClosed) HandleExit(slot, running.Count, how);
+            if (!isClosed) HandleExit(slot, running.Sum(call => call.Group?.Calls.Count ?? 1), how, isExpected);
             else if (slots.Count == 0) allEnded.TrySetResult();
             Dispatch();
         }
@@ -311,8 +325,12 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         if (call.IsDropped || call.IsTimedOut) Fail(call, "the call was canceled or has timed out");
         // Whose fault it was is known: another call's.
         else if (slot.IsHung) return false;
-        else if (call.IsSuspect && !(end == WorkerExit.Killed && ++call.Kills < MaxKills))
+        // A group of several stations is split instead of repeated.
+        else if (call.Group is { Calls.Count: > 1 } || (call.IsSuspect && !(end == WorkerExit.Killed && ++call.Kills < MaxKills)))
+        {
+            if (call.Group is { } group) group.HasCrashed = true;
             Fail(call, $"the worker process {(end == WorkerExit.Memory ? "ran out of memory" : "died")}: {how}");
+        }
         else
         {
             call.IsSuspect = true;
@@ -323,14 +341,22 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         return true;
     }
 
+    // A queued group may be a probe, and the calls that wait for it continue only when it ends.
+    private bool Discards(WorkerCall call, Predicate<ModuleCall> unwanted)
+    {
+        if (!call.Drop(unwanted)) return false;
+        if (call.Group is not null) Fail(call, "the call was canceled");
+        return true;
+    }
+
     // Decides whether the module can continue after a process has exited.
-    private void HandleExit(Slot slot, int running, string how)
+    private void HandleExit(Slot slot, int running, string how, bool isExpected)
     {
         if (slot.IsHung || (running == 0 && (isRetired || (slot.IsReady && slot.LeavesSince is not null)))) return;
         if (slot.Reason is null)
         {
             log.Died(slot.Worker.ProcessId, how, running);
-            if (++deaths < MaxCrashes)
+            if (isExpected || ++deaths < MaxCrashes)
             {
                 if (!loaded.Task.IsCompleted && slots.Count == 0) Begin();
                 return;
@@ -357,14 +383,20 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         deaths = 0;
         // Outcomes of the running processes must not shorten the pause between attempts to start another one.
         if (failure is null || !isLoadFailure) failures = 0;
-        // Code that was asked to end may raise for that.
-        call.End(
-            message.Kind == WorkerReply.Error
-                ? new CallOutcome(CallOutcomeKind.Error, default, call.IsTimedOut ? "" : log.Raised(message.Payload))
-                : CallOutcome.Of(message.ToResult() with { Version = slot.Version }),
-            message.Ran);
+        // The outcome of a call that has timed out is ignored. It is often the exception that the cancellation has caused.
+        if (call.IsTimedOut) call.End(default, message.Ran);
+        else if (call.Group is not { } group || message.Kind == WorkerReply.Error) call.End(OutcomeOf(message, slot), message.Ran);
+        else if (GroupMessages.Split(message.Payload, group.Calls.Count) is { } replies)
+            group.Complete(OutcomesOf(replies, slot), message.Ran);
+        else Fail(call, "the worker process sent an invalid reply");
         if (slot is { LeavesSince: not null, Calls.Count: 0 }) End(slot);
     }
+
+    private CallOutcome[] OutcomesOf(WorkerMessage[] replies, Slot slot) => Array.ConvertAll(replies, reply => OutcomeOf(reply, slot));
+
+    private CallOutcome OutcomeOf(in WorkerMessage message, Slot slot) => message.Kind == WorkerReply.Error
+        ? new CallOutcome(CallOutcomeKind.Error, default, log.Raised(message.Payload))
+        : CallOutcome.Of(message.ToResult() with { Version = slot.Version });
 
     private void Fail(WorkerCall call, string reason) => call.End(new CallOutcome(CallOutcomeKind.Error, default, reason), call.Elapsed(time));
 
@@ -392,7 +424,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         // One process runs dry for those that are to be alone.
         var kept = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone) ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
         foreach (var slot in slots) slot.Most = IsOpen(slot) && slot != kept && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
-        while (waiting.First is { } next)
+        while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
         {
             Slot? free = null;
             foreach (var slot in slots)
@@ -401,15 +433,20 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             }
 
             if (free is null) break;
-            waiting.RemoveFirst();
-            Send(free, next.Value);
+            if (waiting.First is { } next)
+            {
+                waiting.RemoveFirst();
+                Send(free, next.Value);
+            }
+            // A group is formed as late as possible, so that it takes every call that has become ready.
+            else if (groups!.Take() is { } group) Send(free, new WorkerCall(group.Calls[0].Call, group.OnFailure, group));
         }
 
-        if (waiting.Count + suspects.Count == 0) behindSince = null;
+        if (Backlog == 0) behindSince = null;
         else Grow();
-        if (waiting.Count + suspects.Count == 0 && isRetired) slots.ForEach(Leave);
+        if (Backlog == 0 && isRetired) slots.ForEach(Leave);
         // A module that is not called wakes nobody.
-        if (waiting.Count + suspects.Count > 0 || slots.Exists(NeedsTimer)) StartTimer();
+        if (Backlog > 0 || slots.Exists(NeedsTimer)) StartTimer();
     }
 
     private void StartTimer()
@@ -427,7 +464,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     // How many calls may wait in the process's pipe.
     private int Ahead(Slot slot) =>
-        slot.IsRecalled || averageMs > AheadMs || (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter)
+        groups is not null || slot.IsRecalled || averageMs > AheadMs || (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter)
             ? 0 : (int)Math.Min(MaxAhead, AheadMs * limits.Threads / Math.Max(averageMs, 0.001));
 
     private void Send(Slot slot, WorkerCall call)
@@ -435,7 +472,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         call.Number = ++lastNumber;
         slot.Calls.Add(call);
         if (slot.Calls.Count <= limits.Threads) call.Begin(time);
-        slot.Worker.Call(call.Number, call.Call.Input, call.Trace()?.Id);
+        if (call.Group is { } group) slot.Worker.Call(call.Number, group.Inputs(), call.Trace()?.Id);
+        else slot.Worker.Call(call.Number, call.Call.Input, call.Trace()?.Id);
     }
 
     // Another process, where there may be one and those that are there do not keep up.
@@ -449,6 +487,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             foreach (var call in suspects.Concat(waiting)) Fail(call, reason);
             suspects.Clear();
             waiting.Clear();
+            groups?.FailAll(new CallOutcome(CallOutcomeKind.Error, default, reason));
         }
         else if (slots.Count == 0 || suspects.Count > 0 || Since(behindSince ??= time.GetTimestamp()) >= GrowAfter) Begin();
     }
@@ -493,7 +532,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
             if (Since(memorySeenAt) >= MemoryEvery) CheckMemory();
             Dispatch();
-            if (waiting.Count + suspects.Count > 0 || slots.Exists(NeedsTimer)) return;
+            if (Backlog > 0 || slots.Exists(NeedsTimer)) return;
             isTimerRunning = false;
             timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
@@ -505,7 +544,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         else if (!slot.IsHung && call.Overdue(time) >= KillGrace)
         {
             slot.IsHung = true;
-            log.Hung(slot.Worker.ProcessId, call.Call.Input.Station, call.Elapsed(time));
+            var stations = call.Group is { Calls.Count: > 1 and var count } ? $"{count} stations" : $"station {call.Call.Input.Station}";
+            log.Hung(slot.Worker.ProcessId, stations, call.Elapsed(time));
             slot.Worker.Kill();
         }
     }
@@ -537,7 +577,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     private TimeSpan Since(long? timestamp) => timestamp is { } then ? time.GetElapsedTime(then) : TimeSpan.Zero;
 
-    private sealed class WorkerCall(ModuleCall order, Action<ModuleCall, CallReport> answer) : ScheduledCall(order, answer)
+    private sealed class WorkerCall(ModuleCall order, Action<ModuleCall, CallReport> answer, CallGroup? group = null) : ScheduledCall(order, answer, group)
     {
         /// <summary>Its number in the pipe; another one each time that it is sent.</summary>
         public uint Number { get; set; }
@@ -547,9 +587,6 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
         /// <summary>How often its process was killed from outside while it ran alone.</summary>
         public int Kills { get; set; }
-
-        /// <summary>Nobody wants its answer any more.</summary>
-        public bool IsDropped { get; set; }
     }
 
     /// <summary>A worker process and its assigned calls. The first calls in the list are running, one per thread.</summary>

@@ -65,9 +65,9 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
             + (running == 0 ? "" : running == 1 ? " Its running call is retried." : $" Its {running} running calls are retried.")
             + $" Cause: {how}");
 
-    public void Hung(int process, string station, TimeSpan after) =>
+    public void Hung(int process, string stations, TimeSpan after) =>
         Note("hung", true,
-            $"Worker process {process} of module {module} was killed because its call for station {station} was still running after "
+            $"Worker process {process} of module {module} was killed because its call for {stations} was still running after "
             + $"{after.TotalSeconds:0.0} s. Its other calls are retried.");
 
     public void TooLarge(int process, long held, long most) =>

@@ -15,8 +15,10 @@ internal enum WorkerReply : byte { Ready, Failed, Result, Nothing, Error, Return
 
 /// <summary>One message to a worker, with the payload for its type.</summary>
 /// <param name="TraceParent">The trace context, which precedes the input of a traced call.</param>
+/// <param name="Inputs">The inputs of a vectorized call, instead of <paramref name="Input"/>.</param>
 internal readonly record struct WorkerTask(
-    WorkerRequest Kind, uint Number = 0, ModuleInput? Input = null, byte[]? Definition = null, string? TraceParent = null);
+    WorkerRequest Kind, uint Number = 0, ModuleInput? Input = null, byte[]? Definition = null, string? TraceParent = null,
+    IReadOnlyList<ModuleInput>? Inputs = null);
 
 /// <summary>One message from a worker.</summary>
 /// <param name="Number">The number of the call, or 0 if the message does not concern a call.</param>
@@ -55,7 +57,7 @@ internal static class WorkerMessages
         var begin = buffer.WrittenCount;
         buffer.GetSpan(HeaderBytes)[..HeaderBytes].Clear();
         buffer.Advance(HeaderBytes);
-        var state = task.Input is null ? default : task.Input.State.Span;
+        var state = task.Inputs is not null ? GroupMessages.StatesOf(task.Inputs) : task.Input is null ? default : task.Input.State.Span;
         if (!state.IsEmpty)
         {
             BinaryPrimitives.WriteInt32LittleEndian(buffer.GetSpan(sizeof(int)), state.Length);
@@ -66,6 +68,7 @@ internal static class WorkerMessages
         if (task.Definition is { } definition) buffer.Write(definition);
         if (task.TraceParent is { } trace) Encoding.ASCII.GetBytes(trace, buffer);
         if (task.Input is { } input) Write(input, buffer);
+        if (task.Inputs is { } inputs) GroupInputs.Write(inputs, buffer);
         // How long it is only shows when it is written.
         var header = MemoryMarshal.AsMemory(buffer.WrittenMemory).Span[begin..];
         header[0] = (byte)((byte)task.Kind | (state.IsEmpty ? 0 : HasState));
@@ -124,21 +127,25 @@ internal static class WorkerMessages
         }
     }
 
-    private static WorkerMessage Decode(ReadOnlySpan<byte> message)
+    /// <summary>Decodes a message type and its payload. Returns null if the payload is malformed.</summary>
+    public static WorkerMessage? Decode(byte kind, ReadOnlySpan<byte> payload)
     {
-        var payload = message[ReplyHeaderBytes..];
         byte[]? state = null;
-        if ((message[0] & HasState) != 0)
+        if ((kind & HasState) != 0)
         {
-            if (!BinaryPrimitives.TryReadInt32LittleEndian(payload, out var length) || length < 0 || length > payload.Length - sizeof(int)) throw Invalid();
+            if (!BinaryPrimitives.TryReadInt32LittleEndian(payload, out var length) || length < 0 || length > payload.Length - sizeof(int)) return null;
             state = payload.Slice(sizeof(int), length).ToArray();
             payload = payload[(sizeof(int) + length)..];
         }
 
-        var ran = TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(message[5..]));
-        var number = BinaryPrimitives.ReadUInt32LittleEndian(message[1..]);
-        return new WorkerMessage((WorkerReply)(message[0] & ~HasState), number, payload.ToArray(), ran) { State = state };
+        return new WorkerMessage((WorkerReply)(kind & ~HasState), 0, payload.ToArray()) { State = state };
     }
+
+    private static WorkerMessage Decode(ReadOnlySpan<byte> message) => (Decode(message[0], message[ReplyHeaderBytes..]) ?? throw Invalid()) with
+    {
+        Number = BinaryPrimitives.ReadUInt32LittleEndian(message[1..]),
+        Ran = TimeSpan.FromMicroseconds(BinaryPrimitives.ReadUInt32LittleEndian(message[5..])),
+    };
 
     private static InvalidDataException Invalid() => new("the worker wrote an invalid message to its pipe");
 }

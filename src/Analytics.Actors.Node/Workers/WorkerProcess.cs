@@ -70,6 +70,9 @@ internal sealed partial class WorkerProcess : IWorker
     public void Call(uint number, ModuleInput input, string? traceParent) =>
         Send(new WorkerTask(traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, input, TraceParent: traceParent));
 
+    public void Call(uint number, IReadOnlyList<ModuleInput> inputs, string? traceParent) =>
+        Send(new WorkerTask(traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, TraceParent: traceParent, Inputs: inputs));
+
     public void Cancel(uint number) => Send(new WorkerTask(WorkerRequest.Cancel, number));
 
     public void Recall() => Send(new WorkerTask(WorkerRequest.Recall));

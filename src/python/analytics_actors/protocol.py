@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import pickle
 import struct
-from typing import Any, Tuple
+from typing import Any, NamedTuple, Tuple
 
 from .results import to_reply
 from .state import WithState
@@ -19,6 +19,12 @@ READY, FAILED, RESULT, NOTHING, ERROR, RETURNED, FORKED = range(7)
 # A flag in the message type, in both directions: the payload begins with the length and the bytes of the private state.
 HAS_STATE = 0x80
 STATE_LENGTH = struct.Struct("<I")
+
+
+class GroupReply(NamedTuple):
+    """The encoded outcomes of a vectorized call."""
+
+    payload: bytes
 
 
 def split_state(payload: bytes) -> Tuple[bytes, bytes]:
@@ -37,5 +43,7 @@ def encode_reply(returned: Any) -> Tuple[int, bytes]:
     if type(returned) is WithState:
         kind, payload = encode_reply(returned.returned)
         return kind | HAS_STATE, STATE_LENGTH.pack(len(returned.state)) + returned.state + payload
+    if type(returned) is GroupReply:
+        return RESULT, returned.payload
     has_result, payload = to_reply(returned)
     return RESULT if has_result else NOTHING, payload

@@ -19,10 +19,10 @@ import struct
 import sys
 import threading
 import time
-import traceback
 from typing import Any, Dict, List, Optional, Tuple
 
 from . import _traceparent
+from .errors import describe
 from .loading import Call, load_module
 from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
 
@@ -35,7 +35,6 @@ ANSWER = struct.Struct("<BIII")
 TRACEPARENT_BYTES = 55
 
 MICROSECONDS_MAX = 0xFFFFFFFF
-TRACEBACK_MAX = 16_000
 END_LIMIT_SECONDS = 5.0
 
 
@@ -190,42 +189,6 @@ class Coroutines:
             self._channel.write(kind, number, reply, time.perf_counter() - begun)
         del self._tasks[number]
         self._next()
-
-
-def describe(failure: BaseException, folders: List[str]) -> bytes:
-    """One line that names the user's own line, and the traceback below it."""
-    own = os.path.dirname(os.path.abspath(__file__))
-
-    def is_ours(filename: str) -> bool:
-        return os.path.abspath(filename).startswith(own) or "importlib" in filename
-
-    begin = failure.__traceback__
-    while begin is not None and is_ours(begin.tb_frame.f_code.co_filename):
-        begin = begin.tb_next
-    frames = [frame for frame in traceback.extract_tb(begin) if not is_ours(frame.filename)]
-    theirs = [frame for frame in frames if any(os.path.abspath(frame.filename).startswith(folder) for folder in folders)] or frames
-    message = str(failure)
-    if isinstance(failure, SyntaxError) and failure.filename:
-        place = f" ({os.path.basename(failure.filename)}:{failure.lineno})"
-        message = failure.msg or message
-    else:
-        place = f" ({os.path.basename(theirs[-1].filename)}:{theirs[-1].lineno}, in {theirs[-1].name})" if theirs else ""
-    if isinstance(failure, ModuleNotFoundError):
-        place += f"; {meant(failure.name or '', folders)}"
-    line = " ".join(f"{type(failure).__name__}: {message}".split()) if message else type(failure).__name__
-    tail = "".join(traceback.format_exception(type(failure), failure, begin))[-TRACEBACK_MAX:]
-    return f"{line}{place}\n{tail}".encode("utf-8", "replace")
-
-
-def meant(name: str, folders: List[str]) -> str:
-    """What to do about a module that is not there: a file of the module's own may be called almost so."""
-    import difflib
-
-    own = [entry[:-3] for folder in folders if os.path.isdir(folder) for entry in os.listdir(folder) if entry.endswith(".py")]
-    near = difflib.get_close_matches(name, own, n=1, cutoff=0.8)
-    if near:
-        return f"{name}.py was not found in {' or '.join(folders)}. Did you mean {near[0]}.py?"
-    return f"install the package for {sys.executable}, or select another interpreter with the module's \"python\" or the node's code.pythons"
 
 
 def serve(channel: Channel) -> None:

@@ -1,0 +1,62 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+
+namespace Analytics.Actors.Node.Workers;
+
+/// <summary>A module that adds a version to the results of a C# module.</summary>
+internal interface IVersionedModule : IModule
+{
+    IModule Code { get; }
+
+    string Version { get; }
+}
+
+/// <summary>Checks and calls vectorized C# modules.</summary>
+internal static class VectorizedCode
+{
+    /// <summary>Returns why a C# module does not match the <c>vectorized</c> setting of its declaration, or null if it matches.</summary>
+    public static string? Mismatch(ModuleConfiguration declared, IModule module) => (declared.MaxStations > 0, Unwrap(module)) switch
+    {
+        (true, not VectorizedModule and var code) =>
+            $"the pipeline declares the module as \"vectorized\", but {code.GetType().Name} takes one station per call. "
+            + $"Derive the class from {typeof(VectorizedModule).FullName}, or remove \"vectorized\"",
+        (false, VectorizedModule code) => $"{code.GetType().Name} is a vectorized module. Add \"vectorized\": true to the module in the pipeline",
+        _ => null,
+    };
+
+    /// <summary>Returns the outcomes in the order of the inputs. An exception from the module fails the whole group.</summary>
+    public static async ValueTask<CallOutcome[]> CallAsync(IModule? module, ModuleInput[] inputs, CancellationToken cancellation)
+    {
+        if (module is null) return Array.ConvertAll(inputs, _ => CallOutcome.WithoutCode);
+        if (Unwrap(module) is not VectorizedModule code) return await CallEachAsync(module, inputs, cancellation).ConfigureAwait(false);
+        var version = (module as IVersionedModule)?.Version;
+        var outcomes = await code.CallCheckedAsync(inputs, cancellation).ConfigureAwait(false);
+        return Array.ConvertAll(inputs, input =>
+        {
+            var (result, failure) = outcomes.Find(input.Station);
+            return failure is null ? CallOutcome.Of(result with { Version = version }) : ModuleErrors.Outcome(failure);
+        });
+    }
+
+    private static IModule Unwrap(IModule module) => (module as IVersionedModule)?.Code ?? module;
+
+    // The module could not be loaded, or a new pipeline version has replaced it while the calls were queued.
+    private static async ValueTask<CallOutcome[]> CallEachAsync(IModule module, ModuleInput[] inputs, CancellationToken cancellation)
+    {
+        var outcomes = new CallOutcome[inputs.Length];
+        for (var index = 0; index < inputs.Length; index++)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            try
+            {
+                outcomes[index] = CallOutcome.Of(await module.CallAsync(inputs[index], cancellation).ConfigureAwait(false));
+            }
+            catch (Exception failure)
+            {
+                outcomes[index] = ModuleErrors.Outcome(failure);
+            }
+        }
+
+        return outcomes;
+    }
+}
