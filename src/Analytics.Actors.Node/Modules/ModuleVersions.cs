@@ -27,6 +27,7 @@ internal static class ModuleVersions
         var hashes = HashFiles(files);
         List<string>? unused = declared.SharesSettings ? [] : null;
         var module = create(unused);
+        if (VectorizedCode.Mismatch(declared, module) is { } mismatch) throw new ModuleLoadException(mismatch);
         if (hashes.Zip(HashFiles(files)).FirstOrDefault(pair => pair.First != pair.Second).First.Name is { } changed)
             throw new ModuleLoadException($"files: {changed} changed while the module was loading. Try again when the file is complete");
         return new VersionedModule(module, Hash([CodeOf(module), Declaration(declared), .. hashes.Select(file => $"{file.Name} {file.Hash}")]))
@@ -80,8 +81,10 @@ internal static class ModuleVersions
 }
 
 /// <summary>Adds a version to every result of a C# module.</summary>
-internal sealed class VersionedModule(IModule module, string version) : IModule
+internal sealed class VersionedModule(IModule module, string version) : IVersionedModule
 {
+    public IModule Code => module;
+
     public string Name => module.Name;
 
     public string Version => version;

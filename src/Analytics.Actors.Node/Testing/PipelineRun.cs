@@ -49,6 +49,12 @@ public sealed class PipelineRun
         var pipeline = InputFiles.Pipeline(pipelineFile);
         await using var loaded = LocalModules.Load(pipeline, CodeOptions.Beside(pipelineFile), Console.Error);
         var all = new Dictionary<string, IModule>(loaded.ByName, StringComparer.Ordinal);
+        foreach (var module in modules)
+        {
+            if (pipeline.Modules.GetValueOrDefault(module.Name) is { } declared && Workers.VectorizedCode.Mismatch(declared, module) is { } mismatch)
+                throw new ModuleLoadException($"Cannot run module {module.Name}: {mismatch}.");
+        }
+
         foreach (var module in modules.Concat(handlers.Select(handler => new HandlerModule(handler))))
             all[module.Name] = ModuleVersions.WithVersion(module);
         return Run(pipeline, all, "records", records);

@@ -75,13 +75,11 @@ internal sealed class CallGroup(GroupQueue queue, List<ScheduledCall> calls)
     }
 
     /// <summary>Splits a group that has timed out, once. An executor that cannot stop the code calls this when it gives up waiting.</summary>
-    /// <returns>True if this call has split the group.</returns>
-    public bool SplitAfterTimeout()
+    public void SplitAfterTimeout()
     {
-        if (!isTimedOut || isSplit) return false;
+        if (!isTimedOut || isSplit) return;
         isSplit = true;
         queue.Split(this, isCostly: true, isTimeout: true);
-        return true;
     }
 }
 

@@ -19,17 +19,21 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     /// <summary>The maximum number of blocked calls per module that do not count toward the concurrency limit.</summary>
     public const int MaxBlocked = 64;
 
+    // How long the calls of a group that has timed out wait for its code to stop, before they run again in smaller groups.
+    private static readonly TimeSpan StopGrace = TimeSpan.FromSeconds(1);
+
     private readonly string name;
     private readonly int limit;
     private readonly Func<string, IModule?> codeOf;
     private readonly TimeProvider time;
     private readonly ITimer timer;
     private readonly object gate = new();
-    private readonly List<(string Module, Queue<(ModuleCall Order, Action<ModuleCall, CallReport> Answer)> Calls)> queues = [];
+    private readonly List<(string Module, Queue<(ModuleCall Order, Action<ModuleCall, CallReport> Answer)> Calls, GroupQueue Groups)> queues = [];
     private readonly Dictionary<ScheduledCall, CancellationTokenSource> running = [];
     private readonly HashSet<ScheduledCall> blocked = [];
     private int next;
     private int waiting;
+    private int readyGroups;
     private int idle;
     private int coming;
     private long lastEndedAt;
@@ -47,7 +51,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     {
         get
         {
-            lock (gate) return [.. running.Keys];
+            lock (gate) return [.. running.Keys.SelectMany(call => call.Counted)];
         }
     }
 
@@ -55,9 +59,11 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     {
         get
         {
-            lock (gate) return [.. queues.Select(queue => KeyValuePair.Create(queue.Module, queue.Calls.Count))];
+            lock (gate) return [.. queues.Select(queue => KeyValuePair.Create(queue.Module, queue.Calls.Count + queue.Groups.Waiting.Count()))];
         }
     }
+
+    private int Backlog => waiting + readyGroups;
 
     // Calls that take up room.
     private int Active => running.Count - blocked.Count;
@@ -67,14 +73,22 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         lock (gate)
         {
             if (isClosed) return;
-            if (waiting == 0 && Active == 0) lastEndedAt = time.GetTimestamp();
+            if (Backlog == 0 && Active == 0) lastEndedAt = time.GetTimestamp();
             foreach (var order in orders)
             {
-                QueueOf(order.Module.Name).Enqueue((order, answer));
+                var (calls, groups) = QueueOf(order.Module.Name);
+                if (order.Module.MaxStations > 0)
+                {
+                    groups.Add(order, answer);
+                    continue;
+                }
+
+                calls.Enqueue((order, answer));
                 waiting++;
                 Wake();
             }
 
+            WakeForGroups();
             SetTimer(true);
         }
     }
@@ -83,8 +97,9 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     {
         lock (gate)
         {
-            foreach (var (_, calls) in queues)
+            foreach (var (_, calls, groups) in queues)
             {
+                groups.Drop(unwanted);
                 for (var count = calls.Count; count > 0; count--)
                 {
                     var call = calls.Dequeue();
@@ -95,8 +110,10 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
             foreach (var (call, cancellation) in running)
             {
-                if (unwanted(call.Call)) Cancel(cancellation);
+                if (call.Drop(unwanted)) Cancel(cancellation);
             }
+
+            WakeForGroups();
         }
     }
 
@@ -112,12 +129,12 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         Drop(_ => true);
     }
 
-    private Queue<(ModuleCall Order, Action<ModuleCall, CallReport> Answer)> QueueOf(string module)
+    private (Queue<(ModuleCall Order, Action<ModuleCall, CallReport> Answer)> Calls, GroupQueue Groups) QueueOf(string module)
     {
         foreach (var queue in queues)
-            if (queue.Module == module) return queue.Calls;
-        queues.Add((module, new()));
-        return queues[^1].Calls;
+            if (queue.Module == module) return (queue.Calls, queue.Groups);
+        queues.Add((module, new(), new()));
+        return (queues[^1].Calls, queues[^1].Groups);
     }
 
     // On another thread, because what the module registered may block or throw. Never disposed: it has no timer, and the module may hold its token for
@@ -141,6 +158,34 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         }
     }
 
+    private async Task RunAsync(ScheduledCall call, CallGroup group, CancellationToken cancellation)
+    {
+        CallOutcome[]? outcomes = null;
+        CallOutcome error = default;
+        try
+        {
+            if (call.Trace() is { } activity) Activity.Current = activity;
+            var returned = VectorizedCode.CallAsync(codeOf(call.Call.Module.Name), group.Inputs(), cancellation);
+            CrashPoint.Reached(CrashPoint.ModuleRunning);
+            outcomes = await returned.ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            error = ModuleErrors.Outcome(failure);
+        }
+
+        lock (gate)
+        {
+            Remove(call);
+            if (outcomes is null || call.IsTimedOut) call.End(error, call.Elapsed(time));
+            else group.Complete(outcomes, call.Elapsed(time));
+            // Parts of the group may have been queued. The shards of a closed pool no longer wait for them.
+            if (isClosed) QueueOf(call.Call.Module.Name).Groups.Drop(_ => true);
+            WakeForGroups();
+            Wake();
+        }
+    }
+
     private async Task EndAsync(ScheduledCall call, ValueTask<CallOutcome> outcome) => End(call, await outcome.ConfigureAwait(false), false);
 
     /// <param name="isBack">The thread that ran it takes the next one.</param>
@@ -148,9 +193,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     {
         lock (gate)
         {
-            running.Remove(call);
-            blocked.Remove(call);
-            lastEndedAt = time.GetTimestamp();
+            Remove(call);
             if (isBack) coming++;
             else Wake();
         }
@@ -159,20 +202,29 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         call.End(outcome, call.Elapsed(time));
     }
 
+    private void Remove(ScheduledCall call)
+    {
+        running.Remove(call);
+        blocked.Remove(call);
+        lastEndedAt = time.GetTimestamp();
+    }
+
     // Frees the slots of blocked calls and reports calls that have timed out.
     private void Check()
     {
         lock (gate)
         {
             if (isClosed) return;
-            var isStalled = waiting > 0 && Active >= limit && time.GetElapsedTime(lastEndedAt) >= StallAfter;
+            var isStalled = Backlog > 0 && Active >= limit && time.GetElapsedTime(lastEndedAt) >= StallAfter;
             foreach (var (call, cancellation) in running)
             {
                 if (isStalled && call.Elapsed(time) >= StallAfter && blocked.Add(call)) Wake();
                 if (call.TimeOut(time)) Cancel(cancellation);
+                else if (call.Group is { } group && call.Overdue(time) >= StopGrace) group.SplitAfterTimeout();
             }
 
-            SetTimer(waiting > 0 || running.Count > 0);
+            WakeForGroups();
+            SetTimer(Backlog > 0 || running.Count > 0);
         }
     }
 
@@ -185,11 +237,19 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         timer.Change(every, every);
     }
 
+    // Under the gate, after any change to a group queue.
+    private void WakeForGroups()
+    {
+        readyGroups = 0;
+        foreach (var queue in queues) readyGroups += queue.Groups.ReadyGroups;
+        for (var woken = 0; woken < Math.Min(readyGroups, limit); woken++) Wake();
+    }
+
     // Under the gate: one more thread goes to work if there is work and room for it. A thread that was woken or started
     // and has not come yet counts already: else two calls would wait for one thread.
     private void Wake()
     {
-        if (waiting <= coming || Active + coming >= limit) return;
+        if (Backlog <= coming || Active + coming >= limit) return;
         coming++;
         if (idle > 0)
         {
@@ -230,6 +290,12 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                 }
             }
 
+            if (call.Group is { } group)
+            {
+                _ = RunAsync(call, group, cancellation.Token);
+                continue;
+            }
+
             // Where the module waits for something, this thread is free at once, and the answer comes by itself.
             var outcome = RunAsync(call, cancellation.Token);
             isComing = outcome.IsCompletedSuccessfully;
@@ -242,12 +308,20 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private ScheduledCall? TakeNext()
     {
-        if (Active >= limit || waiting == 0) return null;
+        if (Active >= limit || Backlog == 0) return null;
         for (var tried = 0; tried < queues.Count; tried++)
         {
-            var (module, calls) = queues[next];
+            var (module, calls, groups) = queues[next];
             next = (next + 1) % queues.Count;
-            if (calls.Count == 0 || (blocked.Count >= MaxBlocked && BlockedIn(module) >= MaxBlocked)) continue;
+            if ((calls.Count == 0 && groups.ReadyGroups == 0) || (blocked.Count >= MaxBlocked && BlockedIn(module) >= MaxBlocked)) continue;
+            if (calls.Count == 0)
+            {
+                var group = groups.Take();
+                WakeForGroups();
+                if (group is null) continue;
+                return new ScheduledCall(group.Calls[0].Call, group.OnFailure, group);
+            }
+
             waiting--;
             var (order, answer) = calls.Dequeue();
             return new ScheduledCall(order, answer);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Records.Json;
 
 namespace Analytics.Actors.Node.Workers;
 

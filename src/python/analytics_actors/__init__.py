@@ -13,6 +13,10 @@ result ``NoResult("reason")`` or None; raising is an error, which is retried. A 
 pipeline file; where it is annotated with a dataclass, they are checked against that. A parameter named ``state`` gets the
 station's private state: see ``State``. A function ``load(settings)`` in the same file runs once in each process, before the first call.
 
+A module with ``"vectorized": true`` is a function of many stations. Its ``state`` is a ``dict[str, State]`` by station id::
+
+    def forecast(inputs: dict[str, ModuleInput]) -> dict[str, Outcome]: ...
+
 A batch handler is a function ``handler(batch_id, results)`` that returns the value of a batch's upload: see ``StationResult``.
 
 None of this package is needed at run time: the node brings its own. It is for editors, type checkers and tests.
@@ -22,9 +26,9 @@ from __future__ import annotations
 
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import Annotated, Any, Dict, List, Optional, TypedDict
+from typing import Annotated, Any, Dict, List, Optional, TypedDict, Union
 
-__all__ = ["DataQuality", "ModuleInput", "NoResult", "State", "StationResult", "traceparent"]
+__all__ = ["DataQuality", "ModuleInput", "NoResult", "Outcome", "State", "StationResult", "traceparent"]
 __version__ = "0.1.0"
 
 #: The private state of one station: a dict that the module changes in place. The node saves it when the call returns, and never uploads it.
@@ -59,6 +63,10 @@ class NoResult:
     def __bool__(self) -> bool:
         """False, like None."""
         return False
+
+
+#: What a vectorized module returns for one station: a result, no result, or an exception that fails only this station.
+Outcome = Union[Dict[str, Any], None, NoResult, Exception]
 
 
 class DataQuality(TypedDict):

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, Callable, Dict, List, Mapping, Optional
 
+from .groups import GroupFunction, reject_group_signature, require_group_signature
 from .handlers import SettingsReader, bind_handler, require_handler
 from .protocol import read_input
 from .settings import SettingsError, declared
@@ -47,13 +48,17 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     settings = definition["settings"]
     reader = SettingsReader(settings or {}, definition["tables"], shares_settings)
     signature = _signature(function)
-    takes_state = not is_handler and _takes_state(function, signature, hints)
+    is_vectorized = definition["vectorized"]
+    takes_state = not is_handler and _takes_state(function, signature, 1 if is_vectorized else 2, hints)
     keywords: Dict[str, Any] = {}
     if _takes_settings(signature, settings):
         keywords["settings"] = None
     if is_handler:
         require_handler(function, signature, keywords)
+    elif is_vectorized:
+        require_group_signature(function, signature, {**keywords, "state": None} if takes_state else keywords)
     else:
+        reject_group_signature(function, signature)
         _require_callable(function, signature, {**keywords, "state": None} if takes_state else keywords)
     hook_takes_settings = hook is not None and bool(inspect.signature(hook).parameters)
     if keywords:
@@ -73,6 +78,9 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
     if is_handler:
         call = bind_handler(function, signature, keywords)
+    elif is_vectorized:
+        group = GroupFunction(function, keywords, takes_state, definition["stateBytesMax"], folder)
+        call = group.call_async if is_async else group.call
     else:
         call = _bind_state(function, keywords, is_async, definition["stateBytesMax"]) if takes_state else _bind(function, keywords)
     label = getattr(module, "__version__", None)
@@ -148,10 +156,10 @@ def _takes_settings(signature: Optional[inspect.Signature], settings: Optional[M
     return "settings" in signature.parameters or (has_keywords and settings is not None)
 
 
-def _takes_state(function: Function, signature: Optional[inspect.Signature], hints: List[str]) -> bool:
+def _takes_state(function: Function, signature: Optional[inspect.Signature], positional: int, hints: List[str]) -> bool:
     for index, parameter in enumerate(signature.parameters.values() if signature else ()):
-        # The first two positional parameters receive the station id and the input, whatever their names are.
-        is_keyword = parameter.kind is parameter.KEYWORD_ONLY or (parameter.kind is parameter.POSITIONAL_OR_KEYWORD and index >= 2)
+        # The first positional parameters receive the station id and the input, or the inputs, whatever their names are.
+        is_keyword = parameter.kind is parameter.KEYWORD_ONLY or (parameter.kind is parameter.POSITIONAL_OR_KEYWORD and index >= positional)
         if parameter.name != "state" or not is_keyword:
             continue
         if is_state(parameter, function):
@@ -171,7 +179,8 @@ def _require_callable(function: Function, signature: Optional[inspect.Signature]
     except TypeError as wrong:
         raise TypeError(
             f"{getattr(function, '__name__', 'the module')}{signature} cannot be called with (station_id, module_input): {wrong}. "
-            "A module must accept these two arguments, and the keyword argument settings if it has settings") from None
+            "A module must accept these two arguments, and the keyword argument settings if it has settings. "
+            "If the function takes the inputs of many stations, add \"vectorized\": true to the module in the pipeline") from None
 
 
 def _bind(function: Function, keywords: Mapping[str, Any]) -> Call:

@@ -14,9 +14,10 @@ import subprocess
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple, Union
 
+from .groups import check_returned, state_of
 from .state import encode_state, read_state
 
-__all__ = ["Run", "call", "run"]
+__all__ = ["Run", "call", "call_vectorized", "run"]
 
 Records = Union[str, "os.PathLike[str]", Iterable[Mapping[str, Any]]]
 
@@ -104,6 +105,26 @@ def call(function: Callable[..., Any], station_id: str, module_input: Mapping[st
     state.clear()
     state.update(saved)
     return returned
+
+
+def call_vectorized(
+    function: Callable[..., Any], inputs: Mapping[str, Mapping[str, Any]], state: Optional[Dict[str, Dict[str, Any]]] = None, **keywords: Any
+) -> Dict[str, Any]:
+    """Call a vectorized module as a node does, check its return value, and return the outcomes by station id.
+
+    Pass ``state`` if the module has that parameter. It is updated in place, except for the stations that fail.
+    """
+    attempt = None if state is None else {station: read_state(encode_state(state.get(station, {}))) for station in inputs}
+    returned = function(dict(inputs), **keywords) if attempt is None else function(dict(inputs), state=attempt, **keywords)
+    if inspect.iscoroutine(returned):
+        import asyncio
+
+        returned = asyncio.run(returned)
+    check_returned(list(inputs), returned, attempt)
+    if state is not None and attempt is not None:
+        succeeded = [station for station in inputs if not isinstance(returned.get(station), BaseException)]
+        state.update({station: read_state(encode_state(state_of(attempt, station))) for station in succeeded})
+    return dict(returned)
 
 
 def _whole(record: Mapping[str, Any], number: int) -> Mapping[str, Any]:

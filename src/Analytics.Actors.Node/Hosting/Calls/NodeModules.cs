@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Workers;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Hosting.Calls;
@@ -27,6 +28,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     {
         var found = (parts.ModulesOf?.Invoke(next) ?? parts.Modules)
             .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
+        foreach (var (name, problem) in Mismatches(next)) found[name] = new MissingModule(name, problem);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
         (pipeline, all) = (next, found);
         foreach (var name in WithoutCode(next))
@@ -39,12 +41,13 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text, bool prepares)
     {
         if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return [];
-        List<(string, string)> unregistered =
+        List<(string, string)> problems =
         [
             .. given.Handlers.Where(handler => handler.Code is null && !parts.Modules.ContainsKey(handler.Name))
                 .Select(handler => (handler.Name, CallOutcome.NoHandler)),
+            .. Mismatches(given),
         ];
-        return [.. await loader.CheckAsync(given, prepares && unregistered.Count == 0).ConfigureAwait(false), .. unregistered];
+        return [.. await loader.CheckAsync(given, prepares && problems.Count == 0).ConfigureAwait(false), .. problems];
     }
 
     /// <summary>Takes up the code of a module as its file has it now, for calls that begin from now on.</summary>
@@ -59,4 +62,14 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     }
 
     public ValueTask DisposeAsync() => loader.DisposeAsync();
+
+    // The loader checks the modules that have "code". These are the built-in modules and those that the application has registered.
+    private IEnumerable<(string Module, string Problem)> Mismatches(PipelineConfiguration of)
+    {
+        foreach (var declared in of.Modules.Values.Where(module => module is { Enabled: true, Code: null }))
+        {
+            if (parts.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared, code) is { } problem)
+                yield return (declared.Name, problem);
+        }
+    }
 }

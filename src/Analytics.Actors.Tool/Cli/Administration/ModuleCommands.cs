@@ -129,12 +129,17 @@ internal sealed class ModuleCommands(CliContext desk)
                 "Pipeline file to add the module to. The code is written to the \"modules\" directory next to it. [default: cluster-config/pipeline.json or "
                     + "pipeline.json in the current directory; if neither exists, cluster-config is created]",
         };
-        var command = new Command("new", "Create a module and its test, and add the module to the pipeline file.") { name, python, csharp, pipeline };
+        var vectorized = new Option<bool>("--vectorized") { Description = "Create a module that takes many stations in one call." };
+        var command = new Command("new", "Create a module and its test, and add the module to the pipeline file.")
+        {
+            name, python, csharp, vectorized, pipeline,
+        };
         command.SetAction(parse =>
         {
             if (parse.GetValue(python) && parse.GetValue(csharp)) throw new BadArgumentsException("Specify either --python or --csharp, not both.");
             parse.InvocationConfiguration.Output.WriteLine(HelpText.AsTyped(ModuleScaffold.Write(
-                parse.GetValue(name)!, parse.GetValue(csharp) ? ModuleLanguage.CSharp : ModuleLanguage.Python, parse.GetValue(pipeline))));
+                parse.GetValue(name)!, parse.GetValue(csharp) ? ModuleLanguage.CSharp : ModuleLanguage.Python, parse.GetValue(pipeline),
+                parse.GetValue(vectorized))));
             return CommandRoot.Done;
         });
         return command;

@@ -22,11 +22,11 @@ internal static class ModuleScaffold
     /// <param name="named">The pipeline file; null: the current directory's. Where it has none it gets a copy of the program's own configuration.</param>
     /// <returns>What was written, and what to do next.</returns>
     /// <exception cref="BadArgumentsException">The name or the file cannot be used; nothing was written.</exception>
-    public static string Write(string name, ModuleLanguage language, string? named)
+    public static string Write(string name, ModuleLanguage language, string? named, bool isVectorized = false)
     {
         var pipelineFile = named ?? InputFiles.LocalPipeline;
-        if (pipelineFile is not null) return Write(name, language, pipelineFile, pipelineFile);
-        var written = Write(name, language, InputFiles.ShippedPipeline, InputFiles.PipelinePath);
+        if (pipelineFile is not null) return Write(name, language, isVectorized, pipelineFile, pipelineFile);
+        var written = Write(name, language, isVectorized, InputFiles.ShippedPipeline, InputFiles.PipelinePath);
         foreach (var file in ShippedFiles.Where(file => !File.Exists(file)))
             File.WriteAllText(file, File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file)));
 
@@ -34,7 +34,7 @@ internal static class ModuleScaffold
     }
 
     // The pipeline is read from one file and written to another, which may be the same.
-    private static string Write(string name, ModuleLanguage language, string source, string pipelineFile)
+    private static string Write(string name, ModuleLanguage language, bool isVectorized, string source, string pipelineFile)
     {
         if (name.Length is 0 or > 100 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') || !char.IsAsciiLetter(name[0]))
             throw new BadArgumentsException(
@@ -50,14 +50,14 @@ internal static class ModuleScaffold
             ?? pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
         var type = Template.TypeName(name);
         var folder = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", CodeOptions.DefaultFolder);
-        var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder) : CSharp(type, name, folder);
-        var text = AddEntry(InputFiles.Json(source), "modules", $$"""    "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}" }""",
-            pipeline.Modules.Count > 0);
+        var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder, isVectorized) : CSharp(type, name, folder, isVectorized);
+        var entry = $$"""
+            "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}"{{(isVectorized ? ", \"vectorized\": true" : "")}} }
+            """;
+        var text = AddEntry(InputFiles.Json(source), "modules", $"    {entry}", pipeline.Modules.Count > 0);
         var wrong = ConfigurationFile.ReadPipeline(text, pipelineFile).Problems;
         if (wrong.Count > 0)
-            throw new BadArgumentsException(
-                $"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n\"{name}\": {{ \"topics\": [\"{topic}\"], "
-                    + $"\"code\": \"{code}\" }}");
+            throw new BadArgumentsException($"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n{entry}");
         if (files.FirstOrDefault(file => File.Exists(file.Path)) is { Path: not null } taken)
             throw new BadArgumentsException($"{taken.Path} already exists.");
         foreach (var (path, content) in files)
@@ -105,25 +105,26 @@ internal static class ModuleScaffold
         return text;
     }
 
-    private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) Python(string name, string folder) =>
+    private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) Python(
+        string name, string folder, bool isVectorized) =>
         ($"python:{name}:{name}",
             [
-                (Path.Combine(folder, $"{name}.py"), Template.Read("module.py", name)),
-                (Path.Combine(folder, $"test_{name}.py"), Template.Read("test_module.py", name)),
+                (Path.Combine(folder, $"{name}.py"), Template.Read(isVectorized ? "vectorized_module.py" : "module.py", name)),
+                (Path.Combine(folder, $"test_{name}.py"), Template.Read(isVectorized ? "vectorized_test_module.py" : "test_module.py", name)),
             ],
             [$"python3 -m unittest discover {folder}"]);
 
     private static (string Code, IReadOnlyList<(string Path, string Content)> Files, IReadOnlyList<string> Next) CSharp(
-        string type, string name, string folder)
+        string type, string name, string folder, bool isVectorized)
     {
         var project = Path.Combine(folder, type);
         var tests = Path.Combine(folder, $"{type}.Tests");
         return ($"csharp:{type}/bin/{type}.dll#Modules.{type}",
             [
                 (Path.Combine(project, $"{type}.csproj"), Template.Read("Module.csproj", name, Core(project))),
-                (Path.Combine(project, $"{type}.cs"), Template.Read("Module.cs", name)),
+                (Path.Combine(project, $"{type}.cs"), Template.Read(isVectorized ? "VectorizedModule.cs" : "Module.cs", name)),
                 (Path.Combine(tests, $"{type}.Tests.csproj"), Template.Read("ModuleTests.csproj", name, TestKit(tests))),
-                (Path.Combine(tests, $"{type}Tests.cs"), Template.Read("ModuleTests.cs", name)),
+                (Path.Combine(tests, $"{type}Tests.cs"), Template.Read(isVectorized ? "VectorizedModuleTests.cs" : "ModuleTests.cs", name)),
             ],
             [
                 .. ProgramName.IsInstalled
