@@ -1,0 +1,79 @@
+using Akka.Actor;
+using Akka.Configuration;
+
+namespace Analytics.Actors.Node.History.Journal;
+
+/// <summary>
+/// The result history in one database: the actors that write it, queries, and retention. A query reads the database directly, so it works on every
+/// node and its result need not fit into a message between nodes. The asynchronous methods throw <see cref="HistoryUnavailableException"/>.
+/// </summary>
+internal sealed class HistoryJournal
+{
+    private readonly JournalDatabase database;
+    private readonly JournalIndex index;
+    private readonly StationHistorySettings settings;
+
+    /// <param name="retentionMs">Returns the retention of each module that keeps a history in the current pipeline. Any thread may call it.</param>
+    public HistoryJournal(JournalDatabase database, Func<IReadOnlyDictionary<string, long>> retentionMs, TimeProvider time)
+    {
+        this.database = database;
+        index = new JournalIndex(database);
+        settings = new StationHistorySettings(JournalDatabase.Plugin, index, retentionMs, time);
+    }
+
+    /// <summary>The configuration of the journal plugin and the serializer. It does not change the default plugins of an embedding application.</summary>
+    public string Hocon => $"{HistorySerializer.Hocon}\n{database.Hocon}";
+
+    /// <summary>Adds <see cref="Hocon"/> to a running actor system, which reloads its serializers.</summary>
+    public void Install(ActorSystem system) => system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(Hocon));
+
+    /// <summary>Creates the journal's table if it is missing. Several nodes may call this concurrently.</summary>
+    public Task PrepareAsync(CancellationToken cancellation) => database.PrepareAsync(cancellation);
+
+    /// <param name="entityId">The id from <see cref="HistoryExtractor"/>.</param>
+    public Props EntityProps(string entityId) => StationHistory.PropsOf(entityId, settings);
+
+    /// <summary>Deletes the expired events of all stations, and returns their number. Concurrent sweeps are safe.</summary>
+    public Task<long> SweepAsync(CancellationToken cancellation) =>
+        new JournalSweep(database).RunAsync(settings.RetentionMs(), settings.Time.GetUtcNow(), cancellation);
+
+    public async Task<HistoryPage> ReadAsync(HistoryQuery query, CancellationToken cancellation)
+    {
+        var (id, nowMs) = (HistoryExtractor.EntityOf(query.Station), settings.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var (_, forgottenMs) = await index.ReadLimitsAsync(id, EventTags.Forgotten, cancellation).ConfigureAwait(false);
+        List<(StationResult Result, long Sequence)> found = [];
+        foreach (var (module, keptMs) in settings.RetentionMs())
+        {
+            if (query.Module is not null && query.Module != module) continue;
+            var sinceMs = Math.Max(query.SinceMs ?? 0, nowMs - keptMs);
+            found.AddRange(await ReadModuleAsync(id, module, query with { SinceMs = sinceMs }, forgottenMs, cancellation).ConfigureAwait(false));
+        }
+
+        var newest = found.OrderBy(row => row.Result.TimeMs).ThenBy(row => row.Result.Module, StringComparer.Ordinal).ThenBy(row => row.Sequence)
+            .TakeLast(query.Limit);
+        return new HistoryPage([.. newest.Select(row => EntryOf(row.Result))], found.Count > query.Limit);
+    }
+
+    /// <summary>Returns the highest revision of each result with the sequence number of its first revision. It may return more than the limit.</summary>
+    private async Task<List<(StationResult Result, long Sequence)>> ReadModuleAsync(
+        string id, string module, HistoryQuery query, long forgottenMs, CancellationToken cancellation)
+    {
+        // The number of revisions is unknown, so the query is repeated with a higher count until it has enough results.
+        for (var count = Math.Max(0L, query.Limit) + 16; ; count *= 2)
+        {
+            var rows = await index.ReadNewestAsync(id, module, query.SinceMs ?? 0, query.UntilMs ?? long.MaxValue, count, cancellation).ConfigureAwait(false);
+            // If the count has cut off events, revisions with the oldest time may be missing.
+            var incompleteMs = rows.Count < count ? -1 : rows[^1].Result.TimeMs;
+            var results = rows.Where(row => row.Result.TimeMs > incompleteMs && row.Result.UploadedMs > forgottenMs)
+                .GroupBy(row => (row.Result.TimeMs, row.Result.Id))
+                .Select(revisions => (revisions.MaxBy(row => row.Result.Revision).Result, revisions.Min(row => row.Sequence)))
+                .ToList();
+            if (rows.Count < count || results.Count > query.Limit) return results;
+        }
+    }
+
+    private static HistoryEntry EntryOf(StationResult result) => new(result.Module, result.TimeMs, result.BatchId, result.Revision, result.Json)
+    {
+        Version = result.Version, IsRecomputed = result.IsRecomputed, WindowStart = result.WindowStart, ForecastStartMs = result.ForecastStartMs,
+    };
+}

@@ -1,0 +1,114 @@
+using System.Runtime.Serialization;
+using Akka.Actor;
+using Akka.Serialization;
+using Google.Protobuf;
+
+namespace Analytics.Actors.Node.History.Journal;
+
+/// <summary>
+/// The Akka serializer for the events of the result history. An application that reads the journal registers it under
+/// <c>akka.actor.serializers</c>. Events are Protobuf, and each manifest names the version of its format.
+/// </summary>
+/// <param name="system">The actor system that creates the serializer.</param>
+public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+{
+    private const string Result = "result.v1";
+    private const string Forgotten = "forgotten.v1";
+    private const string Store = "store.v1";
+    private const string Forget = "forget.v1";
+    private const string Done = "done.v1";
+    private const string Failed = "failed.v1";
+
+    private static readonly Type[] Types =
+        [typeof(StationResult), typeof(StationForgotten), typeof(StoreResults), typeof(ForgetStation), typeof(HistoryDone), typeof(HistoryFailed)];
+
+    internal static string Hocon { get; } = $$"""
+        akka.actor {
+          serializers.analytics-history = "{{typeof(HistorySerializer).AssemblyQualifiedName}}"
+          serialization-bindings {
+            {{string.Join('\n', Types.Select(type => $"\"{type.AssemblyQualifiedName}\" = analytics-history"))}}
+          }
+        }
+        """;
+
+    /// <inheritdoc/>
+    public override int Identifier => 1_702;
+
+    /// <inheritdoc/>
+    public override string Manifest(object o) => o switch
+    {
+        StationResult => Result,
+        StationForgotten => Forgotten,
+        StoreResults => Store,
+        ForgetStation => Forget,
+        HistoryDone => Done,
+        HistoryFailed => Failed,
+        _ => throw Unsupported(o),
+    };
+
+    /// <inheritdoc/>
+    public override byte[] ToBinary(object obj) => obj switch
+    {
+        StationResult result => DataOf(result).ToByteArray(),
+        StationForgotten forgotten => new ForgetData { Station = forgotten.Station, AtMs = forgotten.AtMs }.ToByteArray(),
+        StoreResults store => new StoreData { Station = store.Station, Results = { store.Results.Select(DataOf) } }.ToByteArray(),
+        ForgetStation forget => new ForgetData { Station = forget.Station, AtMs = forget.AtMs }.ToByteArray(),
+        HistoryDone done => new ReplyData { Stored = done.Stored }.ToByteArray(),
+        HistoryFailed failed => new ReplyData { Reason = failed.Reason }.ToByteArray(),
+        _ => throw Unsupported(obj),
+    };
+
+    /// <inheritdoc/>
+    public override object FromBinary(byte[] bytes, string manifest) => Read(bytes, manifest);
+
+    internal static object Read(byte[] bytes, string manifest)
+    {
+        try
+        {
+            return manifest switch
+            {
+                Result => ResultOf(ResultData.Parser.ParseFrom(bytes)),
+                Forgotten when ForgetData.Parser.ParseFrom(bytes) is var data => new StationForgotten { Station = data.Station, AtMs = data.AtMs },
+                Store when StoreData.Parser.ParseFrom(bytes) is var data => new StoreResults(data.Station, [.. data.Results.Select(ResultOf)]),
+                Forget when ForgetData.Parser.ParseFrom(bytes) is var data => new ForgetStation(data.Station, data.AtMs),
+                Done => new HistoryDone(ReplyData.Parser.ParseFrom(bytes).Stored),
+                Failed => new HistoryFailed(ReplyData.Parser.ParseFrom(bytes).Reason),
+                _ => throw new SerializationException($"Unknown history manifest '{manifest}'. Upgrade to the release that wrote the event."),
+            };
+        }
+        catch (InvalidProtocolBufferException failure)
+        {
+            throw new SerializationException($"A history event with the manifest '{manifest}' is damaged: {failure.Message}", failure);
+        }
+    }
+
+    private static SerializationException Unsupported(object value) => new($"{value.GetType()} is not an event or a message of the result history.");
+
+    private static ResultData DataOf(StationResult result)
+    {
+        var data = new ResultData
+        {
+            Station = result.Station, Module = result.Module, Id = result.Id, Revision = result.Revision, TimeMs = result.TimeMs,
+            UploadedMs = result.UploadedMs, Json = UnsafeByteOperations.UnsafeWrap(result.Json), Recomputed = result.IsRecomputed,
+        };
+        if (result.BatchId is { } batch) data.BatchId = batch;
+        if (result.WindowStart is { } window) data.WindowStart = window;
+        if (result.Version is { } version) data.Version = version;
+        if (result.ForecastStartMs is { } start) data.ForecastStartMs = start;
+        if (result.Origin is { } origin) data.Origin = origin;
+        if (result.ResultId is { } id) data.ResultId = id;
+        return data;
+    }
+
+    private static StationResult ResultOf(ResultData data) => new()
+    {
+        Station = data.Station, Module = data.Module, Id = data.Id, Revision = data.Revision, TimeMs = data.TimeMs, UploadedMs = data.UploadedMs,
+        Json = data.Json.Memory, IsRecomputed = data.Recomputed,
+        BatchId = data.HasBatchId ? data.BatchId : null,
+        WindowStart = data.HasWindowStart ? data.WindowStart : null,
+        Version = data.HasVersion ? data.Version : null,
+        ForecastStartMs = data.HasForecastStartMs ? data.ForecastStartMs : null,
+        Origin = data.HasOrigin ? data.Origin : null,
+        ResultId = data.HasResultId ? data.ResultId : null,
+    };
+}

@@ -1,0 +1,220 @@
+using System.Data.Common;
+using System.Net.Sockets;
+using System.Runtime.Serialization;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Storage.PostgreSql;
+using Analytics.Actors.Storage.Sqlite;
+using Microsoft.Data.Sqlite;
+using Npgsql;
+
+namespace Analytics.Actors.Node.History.Journal;
+
+/// <summary>The SQLite file or PostgreSQL database of the journal: its connections, its table, and the settings of Akka.Persistence.Sql.</summary>
+internal sealed class JournalDatabase : IDisposable
+{
+    public const string Table = "history_journal";
+    public const string Plugin = "analytics.history.journal";
+
+    // Shorter than the circuit breaker's timeout, so that a failure has the database's message.
+    private const int TimeoutSeconds = 8;
+    private const int QueriesMax = 4;
+
+    // An arbitrary number that differs from the lock of the store's migrations.
+    private const long SchemaLock = 0x6161_6869_7374;
+
+    private readonly string connectionString;
+    private readonly string description;
+
+    // SQLite calls block their thread, and PostgreSQL has few connections to spare.
+    private readonly SemaphoreSlim queries = new(QueriesMax);
+
+    private JournalDatabase(string? path, string connectionString, string description) =>
+        (Path, this.connectionString, this.description) = (path, connectionString, description);
+
+    /// <summary>The SQLite file, or null for PostgreSQL.</summary>
+    public string? Path { get; }
+
+    /// <summary>The configuration of the journal plugin. It contains the password.</summary>
+    public string Hocon => $$"""
+        {{Plugin}} {
+          class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
+          plugin-id = "{{Plugin}}"
+          plugin-dispatcher = "akka.actor.default-dispatcher"
+          provider-name = "{{(Path is null ? "PostgreSQL.9.5" : "SQLite.MS")}}"
+          connection-string = "{{connectionString.Replace("\\", "\\\\").Replace("\"", "\\\"")}}"
+          auto-initialize = false
+          tag-write-mode = Csv
+          table-mapping = default
+          default.journal.table-name = {{Table}}
+          buffer-size = 50000
+          batch-size = 500
+          max-row-by-row-size = 1000000
+          # SQLite has one writer. Its driver takes the write lock for every transaction, except at the level read-uncommitted.
+          parallelism = {{(Path is null ? 2 : 1)}}
+          read-isolation-level = {{(Path is null ? "unspecified" : "read-uncommitted")}}
+          # A write blocks its thread with SQLite, and must not delay the actors of the cluster.
+          materializer-dispatcher = "{{(Path is null ? "akka.actor.default-dispatcher" : "analytics.history.sqlite-dispatcher")}}"
+          replay-filter.mode = off
+          circuit-breaker {
+            max-failures = 10
+            call-timeout = 10 s
+            reset-timeout = 1 s
+          }
+        }
+
+        analytics.history.sqlite-dispatcher {
+          type = Dispatcher
+          executor = fork-join-executor
+          fork-join-executor {
+            parallelism-min = 2
+            parallelism-max = 2
+          }
+        }
+        """;
+
+    /// <summary>Returns the default location. SQLite gets a separate file, so that the journal never holds the write lock of the checkpoints.</summary>
+    public static JournalDatabase BesideStore(StoreOptions store) => At(store.Path is { } path ? new StoreOptions { Path = FileBeside(path) } : store);
+
+    public static string FileBeside(string storePath) => System.IO.Path.ChangeExtension(storePath, $".history{System.IO.Path.GetExtension(storePath)}");
+
+    public static JournalDatabase At(StoreOptions database)
+    {
+        if (database.Path is not null)
+        {
+            SqliteNative.EnsureLoaded();
+            var path = System.IO.Path.GetFullPath(database.Path);
+            var file = new SqliteConnectionStringBuilder { DataSource = path, DefaultTimeout = TimeoutSeconds };
+            return new JournalDatabase(path, file.ConnectionString, $"the SQLite file '{path}'");
+        }
+
+        var address = PostgreSqlAddress.Parse(database.Url!);
+        var settings = new NpgsqlConnectionStringBuilder(address.Settings.ConnectionString)
+        {
+            Pooling = true, MinPoolSize = 0, MaxPoolSize = 2 * QueriesMax, Timeout = TimeoutSeconds, CommandTimeout = TimeoutSeconds,
+            CancellationTimeout = -1, NoResetOnClose = true, Enlist = false,
+        };
+        settings.ApplicationName ??= "analytics-history";
+        settings.Remove("Target Session Attributes");
+        if (settings.Host!.Contains(',')) settings.TargetSessionAttributes = "primary";
+        return new JournalDatabase(null, settings.ConnectionString, address.ToString());
+    }
+
+    /// <summary>Creates the table if it is missing. The library's own initialization has no lock, and fails if two nodes start together.</summary>
+    public Task PrepareAsync(CancellationToken cancellation) => UseAsync(async connection =>
+    {
+        if (Path is not null)
+        {
+            await ExecuteAsync(connection, $"PRAGMA journal_mode = WAL; BEGIN IMMEDIATE; {Schema()} COMMIT", cancellation).ConfigureAwait(false);
+            return 0;
+        }
+
+        // CREATE INDEX waits for all writers even if the index exists, and it needs a privilege that a node may not have.
+        await using var exists = Command(connection, $"SELECT to_regclass(quote_ident(current_schema()) || '.{Table}') IS NOT NULL");
+        if (await exists.ExecuteScalarAsync(cancellation).ConfigureAwait(false) is true) return 0;
+        await using var transaction = await connection.BeginTransactionAsync(System.Data.IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
+        await ExecuteAsync(connection, $"SELECT pg_advisory_xact_lock({SchemaLock}); {Schema()}", cancellation).ConfigureAwait(false);
+        await transaction.CommitAsync(cancellation).ConfigureAwait(false);
+        return 0;
+    }, cancellation, createsFolder: true);
+
+    /// <summary>Runs a query whose parameters are named <c>@p0</c>, <c>@p1</c> and so on.</summary>
+    public Task<List<T>> QueryAsync<T>(string sql, object[] values, Func<DbDataReader, T> read, CancellationToken cancellation) => UseAsync(async connection =>
+    {
+        await using var command = Command(connection, sql, values);
+        await using var reader = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
+        List<T> rows = [];
+        while (await reader.ReadAsync(cancellation).ConfigureAwait(false)) rows.Add(read(reader));
+        return rows;
+    }, cancellation);
+
+    /// <summary>Deletes the rows that match a condition, in short transactions that let the journal write in between. Returns their number.</summary>
+    public async Task<long> DeleteAsync(string condition, object[] values, CancellationToken cancellation)
+    {
+        const int RowsMax = 2_000;
+        for (var total = 0L; ;)
+        {
+            // The search takes no write lock.
+            var rows = await QueryAsync($"SELECT ordering FROM {Table} e WHERE {condition} LIMIT {RowsMax}", values, row => row.GetInt64(0), cancellation)
+                .ConfigureAwait(false);
+            if (rows.Count == 0) return total;
+            var delete = $"DELETE FROM {Table} WHERE ordering IN ({string.Join(',', rows)})";
+            total += await UseAsync(connection => ExecuteAsync(connection, delete, cancellation), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Closes the idle connections.</summary>
+    public void Dispose()
+    {
+        using var connection = Connect();
+        if (connection is SqliteConnection sqlite) SqliteConnection.ClearPool(sqlite);
+        else NpgsqlConnection.ClearPool((NpgsqlConnection)connection);
+    }
+
+    public override string ToString() => description;
+
+    // The columns are those of the library's default mapping. Ranges of tags require the order of bytes.
+    private string Schema() => $"""
+        CREATE TABLE IF NOT EXISTS {Table} (
+          ordering {(Path is null ? "BIGINT GENERATED BY DEFAULT AS IDENTITY PRIMARY KEY" : "INTEGER PRIMARY KEY AUTOINCREMENT")},
+          created BIGINT NOT NULL,
+          deleted BOOLEAN NOT NULL,
+          persistence_id {TextType} NOT NULL,
+          sequence_number BIGINT NOT NULL,
+          tags {TextType},
+          manifest TEXT,
+          identifier INTEGER,
+          writer_uuid TEXT,
+          message {(Path is null ? "BYTEA" : "BLOB")} NOT NULL);
+        CREATE UNIQUE INDEX IF NOT EXISTS {Table}_sequence ON {Table} (persistence_id, sequence_number);
+        CREATE INDEX IF NOT EXISTS {Table}_time ON {Table} (persistence_id, tags);
+        CREATE INDEX IF NOT EXISTS {Table}_span ON {Table} (persistence_id, {EventTags.SpanSql}) WHERE {EventTags.HasSpanSql};
+        """;
+
+    private string TextType => Path is null ? "TEXT COLLATE \"C\"" : "TEXT";
+
+    private DbConnection Connect() => Path is null ? new NpgsqlConnection(connectionString) : new SqliteConnection(connectionString);
+
+    private async Task<T> UseAsync<T>(Func<DbConnection, Task<T>> work, CancellationToken cancellation, bool createsFolder = false)
+    {
+        if (!await queries.WaitAsync(TimeSpan.FromSeconds(TimeoutSeconds), cancellation).ConfigureAwait(false))
+            throw new HistoryUnavailableException($"The history journal in {description} did not respond within {TimeoutSeconds} s.");
+        try
+        {
+            // The SQLite driver completes synchronously, and must not block the caller's actor.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (createsFolder && System.IO.Path.GetDirectoryName(Path) is { } folder) Directory.CreateDirectory(folder);
+            await using var connection = Connect();
+            await connection.OpenAsync(cancellation).ConfigureAwait(false);
+            return await work(connection).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+            when (failure is DbException or IOException or SocketException or TimeoutException or UnauthorizedAccessException or SerializationException)
+        {
+            throw new HistoryUnavailableException($"Cannot use the history journal in {description}: {failure.Message}", failure);
+        }
+        finally
+        {
+            queries.Release();
+        }
+    }
+
+    private static async Task<int> ExecuteAsync(DbConnection connection, string sql, CancellationToken cancellation)
+    {
+        await using var command = Command(connection, sql);
+        return await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+    }
+
+    private static DbCommand Command(DbConnection connection, string sql, params object[] values)
+    {
+        var command = connection.CreateCommand();
+        command.CommandText = sql;
+        foreach (var (index, value) in values.Index())
+        {
+            var parameter = command.CreateParameter();
+            (parameter.ParameterName, parameter.Value) = ($"@p{index}", value);
+            command.Parameters.Add(parameter);
+        }
+
+        return command;
+    }
+}
