@@ -97,14 +97,14 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
         called.Add(ended.Module);
         var key = (ended.Module, Kind: ended.Reason.Split(':', 2)[0]);
         if (failures.Count >= FailureKindsMax && !failures.ContainsKey(key)) key.Kind = "";
-        var subject = pipeline.Modules.ContainsKey(ended.Module) ? "station" : "batch";
         if (!failures.TryGetValue(key, out var tally))
-            failures.Add(key, tally = new Tally($"for {subject} {OneLine(ended.Station)}: {OneLine(ended.Reason)}"));
+            failures.Add(key, tally = new Tally($"for station {OneLine(ended.Station)}: {OneLine(ended.Reason)}"));
         tally.Count++;
     }
 
     private string PlaceOf(DeadLetter letter)
     {
+        if (letter.Reason.Code == DeadLetter.HandlerFailed) return $"for {letter.Source.Topic}";
         if (letter.Offset < 0) return $"for station {OneLine(letter.Station)}";
         var address = new RecordAddress(new TopicPartition(letter.Source.Topic, letter.Source.Partition), letter.Offset);
         return file is not null && Line > 0 && address == current ? string.Create(CultureInfo.InvariantCulture, $"at {file}:{Line}") : $"at {address}";

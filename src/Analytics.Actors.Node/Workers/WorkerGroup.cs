@@ -544,7 +544,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         else if (!slot.IsHung && call.Overdue(time) >= KillGrace)
         {
             slot.IsHung = true;
-            var stations = call.Group is { Calls.Count: > 1 and var count } ? $"{count} stations" : $"station {call.Call.Input.Station}";
+            var stations = call.Group is { Calls.Count: > 1 and var count } ? $"{count} stations"
+                : $"{(call.Call.Module.HandlerOf is null ? "station" : "batch")} {call.Call.Input.Station}";
             log.Hung(slot.Worker.ProcessId, stations, call.Elapsed(time));
             slot.Worker.Kill();
         }
