@@ -184,6 +184,9 @@ public sealed class ModuleInput
     /// </summary>
     internal static IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments) => new FieldOwners(fragments).FindOverwritten(fragments);
 
+    /// <summary>The fields that the topics provide, in the order of the JSON form.</summary>
+    internal EncodedField[] EncodedFields => owners.EncodedFields;
+
     /// <summary>Returns the index of the fragment that provides a field, or -1 if the input has no such field.</summary>
     internal int FragmentIndexOf(string name) => owners.OwnerOf(name);
 

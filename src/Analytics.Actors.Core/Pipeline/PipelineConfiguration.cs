@@ -563,6 +563,9 @@ internal sealed record ModuleConfiguration
     /// <summary>True if the Python code receives numeric series as NumPy arrays.</summary>
     public bool UsesNumPy { get; init; }
 
+    /// <summary>The rules that select the input fields that become arrays. Set only if <see cref="UsesNumPy"/> is true.</summary>
+    public ArrayFields? Arrays { get; init; }
+
     /// <summary>How long each station's results are kept in the result history. Null if they are not kept.</summary>
     public long? HistoryMs { get; init; }
 

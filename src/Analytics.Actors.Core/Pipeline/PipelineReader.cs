@@ -81,7 +81,7 @@ internal static class PipelineReader
             Topics = topics,
             Sources = sources,
             DeviceWindows = deviceWindows,
-            Modules = resolved,
+            Modules = ArrayFields.AddTo(resolved, topics),
             Spans = problems.Errors.Count > 0 ? new Dictionary<string, TopicConfiguration>() : PipelineRules.Spans(resolved, topics),
         };
     }

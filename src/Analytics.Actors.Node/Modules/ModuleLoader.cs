@@ -135,7 +135,8 @@ internal sealed class ModuleLoader(
     // What its processes were told when they began.
     private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other) =>
         (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files)
-        && (one.SharesSettings, one.SharesFile) == (other.SharesSettings, other.SharesFile) && (one.MaxStations > 0) == (other.MaxStations > 0);
+        && (one.SharesSettings, one.SharesFile) == (other.SharesSettings, other.SharesFile) && (one.MaxStations > 0) == (other.MaxStations > 0)
+        && Equals(one.Arrays, other.Arrays);
 
     private async Task<(IModule? Module, string? Problem)> CheckAsync(
         ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, bool prepares)

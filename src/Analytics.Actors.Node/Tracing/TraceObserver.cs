@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Tracing;
 
@@ -45,8 +46,9 @@ internal sealed class TraceObserver(
         }
         else
         {
-            Print("call", ("module", call.Module.Name), ("station", call.Input.Station), ("batch", runner.BatchOf(call.Id) ?? ""),
-                ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()));
+            (string, object)[] arrays = call.Module.Arrays is { } rules ? [("arrays", (ReadOnlyMemory<byte>)ArrayInput.Describe(call.Input, rules))] : [];
+            Print("call", [("module", call.Module.Name), ("station", call.Input.Station), ("batch", runner.BatchOf(call.Id) ?? ""),
+                ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()), .. arrays]);
         }
 
         if (answeredByHand.Contains(call.Module.Name))

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 
@@ -9,8 +10,14 @@ namespace Analytics.Actors.Node.Workers;
 internal static class GroupInputs
 {
     /// <summary>Writes the inputs as one list, in their order.</summary>
-    public static void Write(IReadOnlyList<ModuleInput> inputs, IBufferWriter<byte> to)
+    public static void Write(IReadOnlyList<ModuleInput> inputs, ArrayFields? arrays, IBufferWriter<byte> to)
     {
+        if (arrays is not null)
+        {
+            ArrayInput.Write(inputs, arrays, to);
+            return;
+        }
+
         using PooledBuffer json = new(), pickle = new();
         json.Add("["u8);
         for (var index = 0; index < inputs.Count; index++) inputs[index].WriteTo(json.Separate(index));

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
@@ -17,6 +18,7 @@ internal static class Pickle
 {
     // The maximum encoded size of any value other than a string or a long integer.
     private const int ValueBytesMax = 9;
+    private const int TextHeadBytes = 5;
 
     private static readonly SearchValues<byte> OfNumbers = SearchValues.Create("+-.0123456789Ee"u8);
 
@@ -25,12 +27,35 @@ internal static class Pickle
         Appends = (byte)'e', None = (byte)'N', NewTrue = 0x88, NewFalse = 0x89, BinInt = (byte)'J', Long = (byte)'L', BinFloat = (byte)'G',
         BinUnicode = (byte)'X';
 
+    /// <summary>Starts a pickle of protocol 5, which can refer to out-of-band buffers.</summary>
+    public static ReadOnlySpan<byte> StartWithBuffers => [Proto, 5];
+
+    /// <summary>Stands for the next out-of-band buffer.</summary>
+    public static ReadOnlySpan<byte> NextBuffer => [0x97];
+
+    public static ReadOnlySpan<byte> StartObject => [EmptyDict, Mark];
+
+    public static ReadOnlySpan<byte> EndObject => [SetItems];
+
+    public static ReadOnlySpan<byte> StartList => [EmptyList, Mark];
+
+    public static ReadOnlySpan<byte> EndList => [Appends];
+
+    public static ReadOnlySpan<byte> End => [Stop];
+
     /// <param name="json">One well-formed JSON value.</param>
     /// <returns>False if the JSON contains something that Python must interpret itself, such as an unpaired surrogate. The caller must then discard
     /// the output.</returns>
     public static bool TryWrite(ReadOnlySpan<byte> json, PooledBuffer to)
     {
-        to.Add([Proto, 4]);
+        if (!TryAppend(json, to.Add([Proto, 4]))) return false;
+        to.Add(End);
+        return true;
+    }
+
+    /// <summary>Appends one value to a pickle that the caller starts and ends. See <see cref="TryWrite"/>.</summary>
+    public static bool TryAppend(ReadOnlySpan<byte> json, PooledBuffer to)
+    {
         for (var at = 0; at < json.Length;)
         {
             var rest = json[at..];
@@ -51,8 +76,20 @@ internal static class Pickle
             at += length;
         }
 
-        to.Add([Stop]);
         return true;
+    }
+
+    public static void AppendText(string text, PooledBuffer to)
+    {
+        var room = to.GetSpan(TextHeadBytes + Encoding.UTF8.GetMaxByteCount(text.Length));
+        EndText(room, Encoding.UTF8.GetBytes(text, room[TextHeadBytes..]), to);
+    }
+
+    private static void EndText(Span<byte> room, int length, PooledBuffer to)
+    {
+        room[0] = BinUnicode;
+        BinaryPrimitives.WriteInt32LittleEndian(room[1..], length);
+        to.Advance(TextHeadBytes + length);
     }
 
     // Each of the following methods converts the token at the start of the JSON and returns the token's length.
@@ -65,18 +102,15 @@ internal static class Pickle
 
     private static int Text(ReadOnlySpan<byte> json, PooledBuffer to)
     {
-        const int HeadBytes = 5;
         var end = JsonScanner.SkipString(json, 0);
         if (end == JsonScanner.Failed) return end;
         var text = json[1..(end - 1)];
-        var room = to.GetSpan(HeadBytes + text.Length);
+        var room = to.GetSpan(TextHeadBytes + text.Length);
         var length = text.Length;
-        if (!text.Contains((byte)'\\')) text.CopyTo(room[HeadBytes..]);
-        else if (System.Text.Unicode.Utf8.IsValid(text)) length = Unescape(json[..end], room[HeadBytes..]);
+        if (!text.Contains((byte)'\\')) text.CopyTo(room[TextHeadBytes..]);
+        else if (System.Text.Unicode.Utf8.IsValid(text)) length = Unescape(json[..end], room[TextHeadBytes..]);
         else return JsonScanner.Failed;
-        room[0] = BinUnicode;
-        BinaryPrimitives.WriteInt32LittleEndian(room[1..], length);
-        to.Advance(HeadBytes + length);
+        EndText(room, length, to);
         return end;
     }
 

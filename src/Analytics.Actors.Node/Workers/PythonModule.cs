@@ -29,8 +29,8 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
     {
         this.module = module;
         Workers = new WorkerGroup(
-            limits, listener => new WorkerProcess(Start(code.Interpreter), Define(code, limits.Threads), listener), log, time, () => WorkerProcess.MemoryShare,
-            isVectorized: module.MaxStations > 0);
+            limits, listener => new WorkerProcess(Start(code.Interpreter), Define(code, limits.Threads), listener, module.Arrays), log, time,
+            () => WorkerProcess.MemoryShare, isVectorized: module.MaxStations > 0);
     }
 
     public string Name => module.Name;
@@ -79,6 +79,7 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
         ["sharesSettings"] = module.SharesSettings,
         ["sharesFile"] = module.SharesFile,
         ["threads"] = threads,
+        ["numpy"] = module.UsesNumPy,
         ["vectorized"] = module.MaxStations > 0,
         ["files"] = JsonSerializer.SerializeToNode(code.Files),
         ["declaration"] = code.Declaration,

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Node.Workers;
@@ -52,7 +53,8 @@ internal static class WorkerMessages
     private const int PayloadMax = 1_100_000_000;
 
     /// <summary>Writes a message behind what the buffer holds.</summary>
-    public static void Write(ArrayBufferWriter<byte> buffer, in WorkerTask task)
+    /// <param name="arrays">Set if the module receives NumPy arrays.</param>
+    public static void Write(ArrayBufferWriter<byte> buffer, in WorkerTask task, ArrayFields? arrays = null)
     {
         var begin = buffer.WrittenCount;
         buffer.GetSpan(HeaderBytes)[..HeaderBytes].Clear();
@@ -67,8 +69,8 @@ internal static class WorkerMessages
 
         if (task.Definition is { } definition) buffer.Write(definition);
         if (task.TraceParent is { } trace) Encoding.ASCII.GetBytes(trace, buffer);
-        if (task.Input is { } input) Write(input, buffer);
-        if (task.Inputs is { } inputs) GroupInputs.Write(inputs, buffer);
+        if (task.Input is { } input) Write(input, arrays, buffer);
+        if (task.Inputs is { } inputs) GroupInputs.Write(inputs, arrays, buffer);
         // How long it is only shows when it is written.
         var header = MemoryMarshal.AsMemory(buffer.WrittenMemory).Span[begin..];
         header[0] = (byte)((byte)task.Kind | (state.IsEmpty ? 0 : HasState));
@@ -76,8 +78,14 @@ internal static class WorkerMessages
         BinaryPrimitives.WriteInt32LittleEndian(header[5..], buffer.WrittenCount - begin - HeaderBytes);
     }
 
-    private static void Write(ModuleInput input, ArrayBufferWriter<byte> to)
+    private static void Write(ModuleInput input, ArrayFields? arrays, ArrayBufferWriter<byte> to)
     {
+        if (arrays is not null)
+        {
+            ArrayInput.Write(input, arrays, to);
+            return;
+        }
+
         using PooledBuffer json = new(), pickle = new();
         input.WriteTo(json);
         to.Write(Pickle.TryWrite(json.Written, pickle) ? pickle.Written : json.Written);

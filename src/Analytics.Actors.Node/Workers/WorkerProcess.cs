@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -29,6 +30,7 @@ internal sealed partial class WorkerProcess : IWorker
 
     private readonly ProcessStartInfo start;
     private readonly IWorkerListener listener;
+    private readonly ArrayFields? arrays;
     private readonly object gate = new();
     private readonly Queue<string> lastLines = new();
     private readonly long oomKillsBefore = Memory.OomKills;
@@ -39,9 +41,10 @@ internal sealed partial class WorkerProcess : IWorker
     private int hasEnded;
 
     /// <param name="definition">What the worker is to run, as its first message.</param>
-    public WorkerProcess(ProcessStartInfo start, byte[] definition, IWorkerListener listener)
+    /// <param name="arrays">Set if the module receives NumPy arrays.</param>
+    public WorkerProcess(ProcessStartInfo start, byte[] definition, IWorkerListener listener, ArrayFields? arrays = null)
     {
-        (this.start, this.listener) = (start, listener);
+        (this.start, this.listener, this.arrays) = (start, listener, arrays);
         outgoing.Add(new WorkerTask(WorkerRequest.Define, Definition: definition));
         new Thread(Run, StackBytes) { IsBackground = true, Name = "worker-answers" }.Start();
     }
@@ -203,7 +206,7 @@ internal sealed partial class WorkerProcess : IWorker
 
                 foreach (var task in taken)
                 {
-                    WorkerMessages.Write(buffer, task);
+                    WorkerMessages.Write(buffer, task, arrays);
                     if (buffer.WrittenCount >= PieceBytes) Flush();
                 }
 

@@ -1,18 +1,21 @@
 using System.Globalization;
 using System.Text;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Tool.Examples;
 
 /// <summary>Writes each example as one line of JSON. Its field <c>input</c> is exactly the JSON that the module receives.</summary>
-internal sealed class JsonLinesExamples(Action<ReadOnlySpan<byte>> output) : IExampleWriter
+/// <param name="arrays">Set if the module receives NumPy arrays. The field <c>arrays</c> then lists them, so that a reader can restore their types.</param>
+internal sealed class JsonLinesExamples(Action<ReadOnlySpan<byte>> output, ArrayFields? arrays) : IExampleWriter
 {
     private const int ChunkBytes = 32 * 1024;
 
     private readonly PooledBuffer lines = new(), input = new();
 
-    public static JsonLinesExamples To(TextWriter text) => new(bytes => text.Write(Encoding.UTF8.GetString(bytes)));
+    public static JsonLinesExamples To(TextWriter text, ArrayFields? arrays) => new(bytes => text.Write(Encoding.UTF8.GetString(bytes)), arrays);
 
     public void Write(Example example)
     {
@@ -22,6 +25,7 @@ internal sealed class JsonLinesExamples(Action<ReadOnlySpan<byte>> output) : IEx
         if (example.BatchId is { } batch) lines.AddString(batch);
         else lines.Add("null"u8);
         if (example.Label is { } label) AddLabel(example, label);
+        if (arrays is not null) lines.Add(",\"arrays\":"u8).Add(ArrayInput.Describe(example.Input, arrays));
 
         input.Clear();
         example.Input.WriteTo(input);

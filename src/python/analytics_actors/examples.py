@@ -16,6 +16,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import IO, Any, Deque, Dict, Generator, List, Optional, Union
 
+from .arrays import restore_arrays
 from .testing import _program
 
 __all__ = ["Example", "ExportError", "examples"]
@@ -38,7 +39,7 @@ class Example:
     #: The time of the call, in UTC.
     time: datetime
     batch_id: Optional[str]
-    #: The dict that the module would have received.
+    #: The dict that the module would have received. It has NumPy arrays if the module declares ``"arrays": "numpy"``.
     input: Dict[str, Any]
     #: For a module with ``forecast``: the measured value of each period after ``origin``, or None for a period without one.
     label: Optional[List[Optional[float]]] = None
@@ -128,7 +129,8 @@ def _stop(process: "subprocess.Popen[bytes]") -> None:
 
 def _example(row: Dict[str, Any]) -> Example:
     origin = _time(row["origin"]) if row.get("origin") else None
-    return Example(row["station"], _time(row["time"]), row["batch_id"], row["input"], row.get("label"), origin, row.get("window_full"))
+    module_input = restore_arrays(row["input"], row.get("arrays", ()))
+    return Example(row["station"], _time(row["time"]), row["batch_id"], module_input, row.get("label"), origin, row.get("window_full"))
 
 
 def _time(text: str) -> datetime:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, Callable, Dict, List, Mapping, Optional
 
+from .arrays import require_numpy
 from .groups import GroupFunction, reject_group_signature, require_group_signature
 from .handlers import SettingsReader, bind_handler, require_handler
 from .protocol import read_input
@@ -39,7 +40,12 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
     files = DataFiles(definition["files"])
     sources = Sources(folder, definition["place"], definition["sources"])
     sources.install()
-    module = importlib.import_module(definition["place"])
+    try:
+        module = importlib.import_module(definition["place"])
+    finally:
+        # The module may configure NumPy's threads before it imports NumPy, so its own import comes first.
+        if definition["numpy"]:
+            require_numpy()
     function = _find(module, definition["place"], definition["name"])
     hints: List[str] = []
     is_handler, shares_settings = definition["isHandler"], definition["sharesSettings"]

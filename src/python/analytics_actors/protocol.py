@@ -7,6 +7,7 @@ import pickle
 import struct
 from typing import Any, NamedTuple, Tuple
 
+from .arrays import MARKER, read_arrays
 from .results import to_reply
 from .state import WithState
 
@@ -35,6 +36,8 @@ def split_state(payload: bytes) -> Tuple[bytes, bytes]:
 
 def read_input(payload: bytes) -> Any:
     """Decode a module input. The node sends a pickle of plain values where it can, because Python reads that much faster than JSON."""
+    if payload[:1] == MARKER:
+        return read_arrays(payload)
     return pickle.loads(payload) if payload[:1] == pickle.PROTO else json.loads(payload)
 
 

@@ -10,6 +10,7 @@ import threading
 from typing import Any, Callable, Dict, Iterable, Optional, Tuple
 
 from . import NoResult
+from .arrays import is_array, to_lists
 
 DEPTH_MAX = 64
 # The node shortens a reason further. This limit only keeps a huge text out of the pipe.
@@ -53,6 +54,8 @@ def _object(result: Any) -> Any:
 
 def _convert(value: Any) -> Any:
     """Values that json does not know. Those of numpy and pandas are known by what they can do: neither need be installed."""
+    if is_array(value):
+        return to_lists(value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, enum.Enum):

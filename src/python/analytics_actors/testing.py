@@ -14,6 +14,7 @@ import subprocess
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple, Union
 
+from .arrays import restore_arrays
 from .groups import check_returned, state_of
 from .state import encode_state, read_state
 
@@ -35,7 +36,7 @@ class Run:
     def inputs(self, module: str) -> List[Tuple[str, Dict[str, Any]]]:
         """The calls of a module: (station_id, module_input), as its function gets them."""
         calls = [effect for effect in self.effects if effect["event"] == "call" and effect["module"] == module]
-        return [(call["station"], call["input"]) for call in calls]
+        return [(call["station"], restore_arrays(call["input"], call.get("arrays", ()))) for call in calls]
 
     def uploads(self, module: str) -> List[Dict[str, Any]]:
         """What went to the module's output topic. For a module with a batch handler, these are the handler's return values."""

@@ -85,6 +85,26 @@ internal sealed class GridFragment : InputFragment
         return true;
     }
 
+    public int Periods => grid.Count;
+
+    /// <summary>Returns the layout of a series, or null if the field is not a series.</summary>
+    public (int Columns, bool IsKeyed)? FindSeries(string name) =>
+        Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? (Column(index).Width, index < FirstSingle) : null;
+
+    /// <summary>Copies the values that <see cref="TryGetSeries"/> returns. It allocates nothing unless values must be filled in.</summary>
+    public void CopySeries(string name, Span<double> destination)
+    {
+        var index = Array.IndexOf(names, name);
+        if (Column(index).IsFilledBy(fill)) Filled(index).Values.CopyTo(destination);
+        else Column(index).CopyTo(0, destination);
+    }
+
+    /// <summary>Copies the local time of each period, as seconds since 1970.</summary>
+    public void CopyLocalSeconds(Span<long> destination)
+    {
+        for (var row = 0; row < grid.Count; row++) destination[row] = (long)Math.Floor(grid.Axis.LocalMs(grid.PeriodLocalMs(row)) / 1000.0);
+    }
+
     internal override MeasuredSeries? FindMeasured(string name) =>
         new(grid.Axis, grid.EndLocalMs, grid.Count, Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
 

@@ -1,6 +1,7 @@
 using System.Text.Encodings.Web;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Windows.Grids;
 
 namespace Analytics.Actors.Core.Windows.Shaping;
 
@@ -29,6 +30,7 @@ internal static class FragmentJson
     internal static InputFragment NestUnder(this InputFragment fragment, string? member)
     {
         if (member is null) return fragment;
+        if (fragment is GridFragment grid) return new NestedGridFragment(member, grid);
         var nested = new JsonFragment([member], [fragment.ToJsonObject()]);
         return fragment.FilledPeriods is { } filled ? new FilledFragment(nested, filled, fragment.FindMeasured) : nested;
     }

@@ -82,8 +82,9 @@ internal sealed class ExportCommand
             Close();
             count = 0;
             stream = file is null || isParquet ? null : File.Create(file.TemporaryPath);
+            var arrays = pipeline.Modules[name].Arrays;
             writer = isParquet ? new ParquetExamples(file!.TemporaryPath, pipeline, pipeline.Modules[name], cancellation)
-                : stream is null ? JsonLinesExamples.To(parse.InvocationConfiguration.Output) : new JsonLinesExamples(stream.Write);
+                : stream is null ? JsonLinesExamples.To(parse.InvocationConfiguration.Output, arrays) : new JsonLinesExamples(stream.Write, arrays);
             return new ExampleCollector(pipeline, name, modules.ByName, Write, cancellation) { FromMs = history.FromMs, EveryMs = everyMs };
         }
 
