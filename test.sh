@@ -34,6 +34,8 @@ if [ "$tier" = full ] || [ "$tier" = performance ]; then
   [ -z "${ANALYTICS_TEST_KAFKA-}${ANALYTICS_TEST_OLD_KAFKA-}" ] || [ -n "${JAVA_HOME-}" ] || require_command java default-jre-headless
 fi
 [ "$tier" != full ] || (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
+python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/dev/null || (install_packages python3-numpy) \
+  || echo "The NumPy tests will be skipped." >&2
 # The model tutorial uses Debian's interpreter, whichever Python is first on the PATH.
 [ "$tier" != full ] || /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
 

@@ -63,13 +63,14 @@ internal sealed partial class BenchNode : IAsyncDisposable
                 ["bootstrapServers"] = broker.Kafka.BootstrapServers,
                 ["consumer"] = new JsonObject(broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
             },
-            ["shards"] = Shards = broker.Partitions,
+            ["shards"] = broker.Partitions,
             ["store"] = new JsonObject { ["path"] = Path.Combine(own, "state.db") },
             ["http"] = new JsonObject { ["port"] = 0 },
             ["metrics"] = new JsonObject { ["port"] = 0 },
             ["log"] = new JsonObject { ["format"] = "json" },
         };
         foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
+        Shards = (int)configuration["shards"]!;
         await File.WriteAllTextAsync(file, configuration.ToJsonString(), cancellation).ConfigureAwait(false);
         await RestartAsync(cancellation).ConfigureAwait(false);
     }

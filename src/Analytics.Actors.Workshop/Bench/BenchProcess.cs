@@ -74,8 +74,33 @@ internal sealed class BenchProcess : IAsyncDisposable
             return process.TotalProcessorTime.TotalSeconds;
         }
 
+        return ProcessorSecondsOf($"/proc/{process.Id}");
+    }
+
+    /// <summary>Returns the CPU time of the running child processes, such as a node's Python workers. Returns 0 on systems other than Linux.</summary>
+    public double ChildProcessorSeconds()
+    {
+        var seconds = 0.0;
+        foreach (var thread in OperatingSystem.IsLinux() ? Directory.GetDirectories($"/proc/{process.Id}/task") : [])
+        {
+            try
+            {
+                var children = File.ReadAllText($"{thread}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+                seconds += children.Sum(child => ProcessorSecondsOf($"/proc/{child}"));
+            }
+            catch (IOException)
+            {
+                // The thread or its child has ended.
+            }
+        }
+
+        return seconds;
+    }
+
+    private static double ProcessorSecondsOf(string folder)
+    {
         // After the name, which may hold anything: state is the third field, utime and stime the 14th and 15th.
-        var text = File.ReadAllText($"/proc/{process.Id}/stat");
+        var text = File.ReadAllText($"{folder}/stat");
         var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
         return (long.Parse(fields[11], CultureInfo.InvariantCulture) + long.Parse(fields[12], CultureInfo.InvariantCulture)) / TicksPerSecond;
     }

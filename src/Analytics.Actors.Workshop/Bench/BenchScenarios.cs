@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Vectorized;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -9,7 +10,7 @@ internal static class BenchScenarios
     public static IReadOnlyList<IBenchScenario> All =>
     [
         new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
-        new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new RestartScenario(), new IdleScenario(),
+        new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new RestartScenario(), new IdleScenario(),
         .. InProcessScenario.All,
     ];
 

@@ -189,7 +189,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
         }
     }
 
-    private IConsumer<byte[]?, byte[]?> NewConsumer()
+    public IConsumer<byte[]?, byte[]?> NewConsumer()
     {
         KafkaNative.Initialize();
         var configuration = new ConsumerConfig

@@ -14,12 +14,12 @@ internal sealed class ModuleFolder : IAsyncDisposable
 {
     private PipelineConfiguration? used;
 
-    public ModuleFolder(string? code = null, TimeProvider? time = null, string variable = "HOME")
+    public ModuleFolder(string? code = null, TimeProvider? time = null, string variable = "HOME", string? python = null)
     {
         if (code is not null) Write("m.py", code);
         Loader = new ModuleLoader(
-            new CodeOptions { Folders = [Root, AppContext.BaseDirectory], Variables = [variable] }, _ => new WorkerLimits(1, 1), NullLogger.Instance,
-            Warnings.Enqueue, time ?? TimeProvider.System);
+            new CodeOptions { Folders = [Root, AppContext.BaseDirectory], Variables = [variable], Pythons = [python ?? CodeOptions.DefaultPython] },
+            _ => new WorkerLimits(1, 1), NullLogger.Instance, Warnings.Enqueue, time ?? TimeProvider.System);
     }
 
     public string Root { get; } = Directory.CreateTempSubdirectory("analytics-module-").FullName;
