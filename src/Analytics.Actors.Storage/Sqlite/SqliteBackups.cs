@@ -13,18 +13,29 @@ internal static class SqliteBackups
         using var session = SqliteSession.Open(path, options, readOnly: false, creates: false);
         await AdminQueries.RequireStoreAsync(session).ConfigureAwait(false);
         session.Add("VACUUM INTO $1", copy);
+        await BackedUpJournal.AddAsync(copy, options).ConfigureAwait(false);
         return true;
     }
 
-    /// <summary>Moves the copy to the file's place.</summary>
+    /// <summary>Replaces the store with the copy, and the history journal with the one in the copy, if it has one.</summary>
     public static async Task<bool> RestoreAsync(string copy, string path, SqliteStoreOptions options)
     {
         if (!await IsSoundAsync(copy, async session => await Schema.ReadVersionAsync(session).ConfigureAwait(false) > 0).ConfigureAwait(false))
             throw new StoreRefusedException($"The file is not a backup of a SQLite store. {path} was not changed.");
         // Whoever is alone with a file folds its log into it when he leaves. One that is broken may have to give way to its backup.
         if (File.Exists(path)) await IsSoundAsync(path, session => session.WriteAsync(_ => ValueTask.FromResult(true)), alone: true).ConfigureAwait(false);
-        foreach (var ending in (string[])["-wal", "-shm"]) File.Delete(path + ending);
-        File.Move(copy, path, overwrite: true);
+        // The temporary file is in the journal's folder, because only a move within a file system is atomic.
+        var journal = $"{options.JournalPath ?? path}.{Path.GetRandomFileName()}";
+        try
+        {
+            if (BackedUpJournal.Extract(copy, journal, options) && options.JournalPath is { } journalPath) Replace(journalPath, journal);
+        }
+        finally
+        {
+            if (File.Exists(journal)) File.Delete(journal);
+        }
+
+        Replace(path, copy);
         return true;
 
         async Task<bool> IsSoundAsync(string file, Func<SqliteSession, ValueTask<bool>> work, bool alone = false)
@@ -39,5 +50,11 @@ internal static class SqliteBackups
                 return false;
             }
         }
+    }
+
+    private static void Replace(string path, string copy)
+    {
+        foreach (var ending in (string[])["-wal", "-shm"]) File.Delete(path + ending);
+        File.Move(copy, path, overwrite: true);
     }
 }

@@ -11,4 +11,7 @@ internal sealed record SqliteStoreOptions
 
     /// <summary>Page cache of each connection, in KiB.</summary>
     public int CacheKilobytes { get; init; } = 65_536;
+
+    /// <summary>The full path of the history journal's SQLite file, which backup and restore include. Null leaves the journal out.</summary>
+    public string? JournalPath { get; init; }
 }

@@ -42,6 +42,7 @@ internal static class ForecastSimulator
             cluster.Heal();
             if (RunUntilScored(cluster) is not { } shards) return Simulator.Fail(cluster);
             Verify(cluster, rows, shards);
+            ForecastStartChecker.Verify(cluster);
             return Simulator.RunUntilIdle(world, cluster);
         });
     }

@@ -60,6 +60,9 @@ internal static class ForecastWorkload
     public static double?[] Predict(IReadOnlyList<double> window) =>
         [.. Enumerable.Range(0, Horizon).Select(lead => window[lead] < 0 ? null : (double?)(lead % 2 == 0 ? window[lead] : window.Sum() / 7))];
 
-    public static byte[] ResultOf(ModuleInput input) => Encoding.UTF8.GetBytes(
-        JsonSerializer.Serialize(new { next = Predict(JsonSerializer.Deserialize<double[]>(input.GetJson("kw").Span)!) }));
+    public static byte[] ResultOf(ModuleInput input) => Encoding.UTF8.GetBytes(JsonSerializer.Serialize(new
+    {
+        next = Predict(JsonSerializer.Deserialize<double[]>(input.GetJson("kw").Span)!),
+        after = JsonSerializer.Deserialize<string[]>(input.GetJson("t").Span)![^1],
+    }));
 }

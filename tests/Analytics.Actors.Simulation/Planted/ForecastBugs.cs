@@ -6,7 +6,7 @@ using static Analytics.Actors.Simulation.PlantedBugs;
 
 namespace Analytics.Actors.Simulation;
 
-/// <summary>Planted bugs that break the rule that each forecast value is scored exactly once. They run with the forecast workload.</summary>
+/// <summary>Planted bugs that break the rule that each forecast value is scored exactly once, or that misplace a forecast.</summary>
 internal static class ForecastBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesForecasts = true }))];
@@ -26,6 +26,10 @@ internal static class ForecastBugs
         InRows("measured-input-not-stored", "scores: the result of a restored call is scored", EntityKind.Station, row => row.Edit(StationState.Parser, state =>
         {
             foreach (var topic in state.Triggers.SelectMany(trigger => trigger.Topics)) topic.Measured = null;
+        })),
+        InRows("forecast-start-shifted", "5: an upload names the start of each forecast", EntityKind.Station, row => row.Edit(StationState.Parser, state =>
+        {
+            foreach (var topic in state.Triggers.SelectMany(trigger => trigger.Topics)) topic.Measured?.NextStartMs += ForecastWorkload.PeriodMs;
         })),
         InCheckpoint("shard-scores-not-stored", "scores: a shard's totals commit with its ledgers", checkpoint =>
         {

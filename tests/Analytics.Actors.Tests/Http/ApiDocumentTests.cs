@@ -52,6 +52,8 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
         // Orders come last, and those that end the node behind the others.
         foreach (var (method, path, _) in api.Operations.OrderBy(operation => operation.Method == "GET" ? 0 : operation.Path.Contains("/cluster/") ? 2 : 1))
         {
+            // This node keeps no history. HistoryCommandTests validates that response.
+            if (path.EndsWith("/history", StringComparison.Ordinal)) continue;
             using var answer = method == "GET"
                 ? await node.Http.GetAsync(new Uri(node.Server.Address!, api.RequestPath(path, path.Contains("letters") ? letter : LiveNodeFixture.Plain)))
                 : await node.Http.PostAsync(new Uri(node.Server.Address!, path), new StringContent(ordered[path], Encoding.UTF8, "application/json"));

@@ -3,9 +3,11 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Storage;
+using Analytics.Actors.Storage.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Tool.Cli.Processes;
@@ -45,7 +47,7 @@ internal static class StoreCommands
     public static async Task<int> BackUpAsync(string? config, IReadOnlyList<string> settings, CancellationToken stop)
     {
         if (!Console.IsOutputRedirected) throw new BadArgumentsException("Redirect the backup to a file: analytics store backup > FILE");
-        await using var store = Connect(config, settings);
+        await using var store = ConnectWithJournal(Read(config, settings), Console.Error);
         await using var output = Console.OpenStandardOutput();
         await store.BackUpAsync(output, stop).ConfigureAwait(false);
         return CommandRoot.Done;
@@ -55,7 +57,7 @@ internal static class StoreCommands
     public static async Task<int> RestoreAsync(string? config, IReadOnlyList<string> settings, bool renews, TextWriter output, CancellationToken stop)
     {
         if (!Console.IsInputRedirected) throw new BadArgumentsException("Provide the backup on standard input: analytics store restore < FILE");
-        await using (var store = Connect(config, settings))
+        await using (var store = ConnectWithJournal(Read(config, settings), Console.Error))
         await using (var input = Console.OpenStandardInput())
             await store.RestoreAsync(input, stop).ConfigureAwait(false);
         return renews ? await RenewAsync(config, settings, force: false, json: false, output, stop).ConfigureAwait(false) : CommandRoot.Done;
@@ -99,6 +101,16 @@ internal static class StoreCommands
             : $"Set \"shards\" to {shards} in the configuration of every node (or ANALYTICS__Shards={shards}), then start the nodes.";
         await output.WriteLineAsync($"The store was resharded from {before} to {shards} shards. {next}").ConfigureAwait(false);
         return CommandRoot.Done;
+    }
+
+    /// <summary>Connects for a backup or a restore, and warns if that cannot include the history. A PostgreSQL dump has the journal's table anyway.</summary>
+    internal static IStoreAdministration ConnectWithJournal(NodeOptions options, TextWriter error)
+    {
+        if (options.History is { Url: not null } separate && separate != options.Store)
+            error.WriteLine("The history journal is in a separate database (history.url) and is not included. Use pg_dump and pg_restore for that database.");
+        if (options.Store.Path is not { } path || options.History is { Url: not null }) return options.Store.Connect();
+        var journal = Path.GetFullPath(options.History?.Path ?? JournalDatabase.FileBeside(path));
+        return new SqliteCheckpointStore(path, new SqliteStoreOptions { JournalPath = journal });
     }
 
     private static IStoreAdministration Connect(string? config, IReadOnlyList<string> settings) => Read(config, settings).Store.Connect();
