@@ -51,6 +51,7 @@ internal sealed class OfflineRunner
         this.pipeline = pipeline;
         this.observer = observer;
         NowMs = startMs;
+        Groups = new OfflineGroups(effects);
         settings = new ShardSettings { Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true }.WithoutStore();
         // Outputs are committed at once, so that effects appear together with their cause.
         core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });
@@ -61,6 +62,9 @@ internal sealed class OfflineRunner
 
     /// <summary>The virtual time in Unix milliseconds.</summary>
     public long NowMs { get; private set; }
+
+    /// <summary>Runs calls for the observer, with the ready calls of a vectorized module in one group.</summary>
+    public OfflineGroups Groups { get; }
 
     /// <summary>Applies a record of a source topic at the current virtual time.</summary>
     /// <param name="value">Null for a tombstone.</param>

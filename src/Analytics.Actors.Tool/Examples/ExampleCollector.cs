@@ -34,7 +34,7 @@ internal sealed class ExampleCollector(
     {
         var isExported = call.Module.Name == module;
         if (isExported && call.Id.Attempt <= 1 && call.Input.TimeMs >= FromMs) Collect(runner, call);
-        return isExported && !needsCode ? NotCalled : OfflineModules.Run(modules, call, cancellation);
+        return isExported && !needsCode ? NotCalled : runner.Groups.Run(modules, call, cancellation);
     }
 
     public void OnEvent(OfflineRunner runner, ShardEvent happened)

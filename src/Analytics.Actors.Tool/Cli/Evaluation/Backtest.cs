@@ -71,7 +71,7 @@ internal sealed class Backtest : IOfflineObserver
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {
-        if (!targets.TryGetValue(call.Module.Name, out var target)) return OfflineModules.Run(code, call, cancellation);
+        if (!targets.TryGetValue(call.Module.Name, out var target)) return runner.Groups.Run(code, call, cancellation);
         var (module, station) = (target.Evaluation, call.Input.Station);
         // Items that a device forwards change the station's window without an event of that station.
         Observe(runner, call.Id.Shard, station);
@@ -83,7 +83,8 @@ internal sealed class Backtest : IOfflineObserver
         }
 
         // Calls that are not scored run too, because the module's state and its dependent modules must be as in production.
-        var outcome = OfflineModules.Run(code, call, cancellation);
+        var outcome = runner.Groups.Run(code, call, cancellation, other => options.EveryMs is null
+            || ForecastValues.Basis(other.Input, module.Forecast) is not { } otherBasis || IsChosen(module.Name, other.Input.Station, otherBasis));
         var isRetried = outcome.Kind == CallOutcomeKind.Error && call.Id.Attempt <= call.Module.Retries;
         if (isRetried) return outcome;
         if (runner.NowMs < options.FromMs) module[CallFate.BeforeRange]++;

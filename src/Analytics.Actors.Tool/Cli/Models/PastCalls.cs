@@ -53,10 +53,11 @@ internal sealed class PastCalls(
     }
 
     /// <summary>Executes the call if it is needed. Call this method inside <see cref="WithStateAsync"/>.</summary>
-    public CallOutcome Run(ModuleCall call)
+    /// <param name="groups">If null, a vectorized module is called with this station alone.</param>
+    public CallOutcome Run(ModuleCall call, OfflineGroups? groups = null)
     {
         if (!IsNeeded(call)) return Skipped;
-        var outcome = OfflineModules.Run(modules, call, cancellation);
+        var outcome = groups?.Run(modules, call, cancellation, IsNeeded) ?? OfflineModules.Run(modules, call, cancellation);
         return outcome.State.IsEmpty || FromMs == long.MinValue || stateful.Contains(call.Module.Name) ? outcome
             : throw new StateFoundException(call.Module.Name);
     }

@@ -42,7 +42,7 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {
         if (call.Module.HandlerOf is null && calls.IsNeeded(call)) FirstCallMs.TryAdd(call.Module.Name, call.Input.TimeMs);
-        return calls.Run(call);
+        return calls.Run(call, runner.Groups);
     }
 
     public void OnEvent(OfflineRunner runner, ShardEvent happened)
