@@ -57,7 +57,9 @@ public sealed class NumPyModuleTests
     {
         await using var folder = new ModuleFolder().Write("pipeline.json", """
             {
-              "topics": { "load": { "time": "t", "mode": "merge", "window": 2, "period": "1h", "shape": { "kind": "grid", "times": "t", "rowSeries": ["kw"] } } },
+              "topics": {
+                "load": { "time": "t", "mode": "merge", "window": 2, "period": "1h", "shape": { "kind": "grid", "times": "t", "rowSeries": ["kw"] } }
+              },
               "modules": {
                 "first": { "code": "python:m:first", "topics": ["load"], "arrays": "numpy" },
                 "second": { "code": "python:m:second", "topics": ["load"], "dependsOn": ["first"], "arrays": "numpy", "vectorized": true }
