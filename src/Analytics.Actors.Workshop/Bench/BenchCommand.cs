@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
@@ -37,10 +38,14 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             Description = "Installed executable whose startup the \"restart\" scenario measures. [default: this program]", HelpName = "FILE",
         };
         program.AcceptExistingOnly();
+        var postgres = new Option<string>("--postgres")
+        {
+            Description = "PostgreSQL database that the \"history\" scenario measures in a temporary schema. [default: SQLite only]", HelpName = "URL",
+        };
         var list = new Option<bool>("--list") { Description = "List the scenarios without running them." };
         var command = new Command("bench", "Measure performance on this machine, with the plain Kafka client as a baseline.")
         {
-            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program,
+            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program, postgres,
         };
         command.SetAction((parse, cancellation) =>
         {
@@ -60,6 +65,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
                 Stations = parse.GetValue(stations),
                 Seconds = parse.GetValue(seconds),
                 BootstrapServers = parse.GetValue(bootstrap),
+                PostgreSqlUrl = CheckedUrl(parse.GetValue(postgres)),
                 Program = parse.GetValue(program)?.FullName,
             };
             return RunAsync(
@@ -74,6 +80,19 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
               analytics bench mix scale --json --check > figures.json
             """);
         return command;
+    }
+
+    private static string? CheckedUrl(string? url)
+    {
+        try
+        {
+            if (url is not null) PostgreSqlAddress.Parse(url);
+            return url;
+        }
+        catch (FormatException wrong)
+        {
+            throw new BadArgumentsException($"--postgres: {wrong.Message}. Use postgres://USER:PASSWORD@HOST:PORT/DATABASE.");
+        }
     }
 
     private IReadOnlyList<IBenchScenario> Chosen(string[] names)

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.Vectorized;
 
@@ -10,8 +11,8 @@ internal static class BenchScenarios
     public static IReadOnlyList<IBenchScenario> All =>
     [
         new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
-        new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new RestartScenario(), new IdleScenario(),
-        .. InProcessScenario.All,
+        new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
+        new IdleScenario(), .. InProcessScenario.All,
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader()];

@@ -42,6 +42,9 @@ internal sealed record BenchOptions
     /// <summary>The installed program whose startup is measured. Null selects this program, which is JIT-compiled during startup.</summary>
     public string? Program { get; init; }
 
+    /// <summary>A PostgreSQL database in which a scenario may create and drop a schema, or null to measure SQLite only.</summary>
+    public string? PostgreSqlUrl { get; init; }
+
     /// <summary>The duration of a run, for scenarios that are limited by time instead of by a record count.</summary>
     public double? Seconds { get; init; }
 }
