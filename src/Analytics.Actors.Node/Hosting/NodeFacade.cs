@@ -38,7 +38,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
 
     public AdminServices? Admin => host.Running?.Admin;
 
-    public IResultHistory? History => null;
+    public IResultHistory? History => host.Running?.History is { IsEnabled: true } history ? history : null;
 
     public string? FailureReason => host.FailureReason;
     public bool WasReady => host.WasReady;
@@ -78,6 +78,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
             MembershipProblem = connections?.Membership.Problem,
             ConfigurationVersion = running?.ConfigurationWatcher.RunningVersion ?? 0,
             ConfigurationProblem = running?.ConfigurationWatcher.Problem,
+            HistoryProblems = running?.History.Problems ?? [],
         };
     }
 }

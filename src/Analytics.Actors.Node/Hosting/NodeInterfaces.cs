@@ -155,4 +155,7 @@ internal sealed record NodeConditions
 
     /// <summary>Why the node does not run the newest configuration version, or null if it does or is about to.</summary>
     public required string? ConfigurationProblem { get; init; }
+
+    /// <summary>The failures and the excessive lag of the result history.</summary>
+    public IReadOnlyList<string> HistoryProblems { get; init; } = [];
 }

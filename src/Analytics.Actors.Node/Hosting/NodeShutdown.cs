@@ -8,6 +8,8 @@ internal static class NodeShutdown
     public static async Task<IReadOnlyList<string>> RunAsync(NodeContext context, NodeConnections connections, RunningNode? running, StopDeadline deadline)
     {
         List<string> unfinished = [];
+        // First, so that leaving the cluster does not wait for the history's actors. The next feeder reads again what they have not stored.
+        var historyStopped = running?.History.StopAsync();
         if (running is not null)
         {
             // The store rejects all work of a node that was declared down.
@@ -36,6 +38,7 @@ internal static class NodeShutdown
         }
 
         await connections.DeregisterAsync(unfinished).ConfigureAwait(false);
+        await deadline.WithinAsync(0, historyStopped).ConfigureAwait(false);
         return unfinished;
     }
 }

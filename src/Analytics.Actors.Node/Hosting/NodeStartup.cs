@@ -5,6 +5,8 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History;
+using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
@@ -87,6 +89,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 new PositionSetter(settings, parts.Store, connections.Lookup, sources?.Opener, parts.Time),
                 new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, mailbox, parts.Store, parts.Time, context.Logger),
                 new StationService(options, mailbox, parts.Store, parts.Time)),
+            History = CreateHistory(),
             Failure = sources is null ? loop.Completion : Task.WhenAny(loop.Completion, sources.Consumers.Completion).Unwrap(),
         };
     }
@@ -97,9 +100,17 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.Watchdog.Start();
         node.Sources?.Opener.Start();
         node.ConfigurationWatcher.Start();
+        if (!parts.AlignsShards) connections.Membership.Extend(node.History);
         // Last, because the cluster assigns shards from here on.
         connections.Membership.Attach(node.Loop);
         return node;
+    }
+
+    private NodeHistory CreateHistory()
+    {
+        var status = new FeedStatus(context.Observer.Metrics.History, context.Logger, parts.Time);
+        context.Observer.Metrics.History.Lag = status.Lag;
+        return new NodeHistory(new HistoryContext(options, () => context.Pipeline, parts.Kafka, context.KafkaLog, status, context.Logger, parts.Time));
     }
 
     private void RequireCodeForResharding(PipelineConfiguration pipeline)

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
@@ -30,6 +31,7 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
     public required ReadProgress Progress { get; init; }
     public required ConfigurationWatcher ConfigurationWatcher { get; init; }
     public required AdminServices Admin { get; init; }
+    public required NodeHistory History { get; init; }
 
     /// <summary>Faults when the shard loop or a consumer thread ends unexpectedly. The process should then exit.</summary>
     public required Task Failure { get; init; }

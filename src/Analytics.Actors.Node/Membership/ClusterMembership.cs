@@ -62,6 +62,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     private long? othersHaveBrokersSince;
     private Task running = Task.CompletedTask;
     private volatile ClusterSystem? current;
+    private volatile IClusterExtension? extension;
 
     /// <param name="seeds">More nodes to ask, beside those that the store names.</param>
     /// <param name="withoutBrokers">For how long no Kafka broker has answered this node; null before it has asked.</param>
@@ -94,6 +95,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
 
     /// <summary>Allows shards to be allocated to this node, and sets the owner that runs them.</summary>
     public void Attach(IShardOwner shards) => owner.TrySetResult(shards);
+
+    public void Extend(IClusterExtension added) => extension = added;
 
     /// <summary>Sends a message to a shard on any node. The message is lost if this node is not a member.</summary>
     public void Send(ShardMessage message) => current?.Send(message);
@@ -283,6 +286,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 throw new InvalidOperationException(
                     $"{settings.Shards - running.Count} shards have no owner. This node is the shard coordinator but has not allocated them.");
             if (joined.Task.IsCompleted) system.IdleIfAlone();
+            if (joined.Task.IsCompleted && isUp) extension?.Maintain(system.Actors);
             var pause = joined.Task.IsCompleted ? TimerAlignment.Until(StartAgainAfter, time) : FastPoll;
             await Task.WhenAny(system.Terminated, Task.Delay(pause, time)).ConfigureAwait(false);
         }

@@ -57,6 +57,8 @@ internal sealed class ClusterSystem : IAsyncDisposable
 
     public Cluster Cluster { get; }
 
+    public ActorSystem Actors => system;
+
     /// <summary>This incarnation, among all members that ever were.</summary>
     public string Address => NameOf(Cluster.SelfUniqueAddress);
 

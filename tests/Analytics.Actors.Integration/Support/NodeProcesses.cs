@@ -29,10 +29,10 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     private AnalyticsProcess? node;
     private Uri? api;
 
-    private NodeProcesses(IReadOnlyList<(string Name, string Value)> environment)
+    private NodeProcesses(IReadOnlyList<(string Name, string Value)> environment, bool hasHistory)
     {
         this.environment = environment;
-        WritePipeline(Pipeline);
+        WritePipeline(Pipeline, hasHistory);
         broker = AnalyticsProcess.Start(
             folder.Path, "broker", "--port", "0", "--brokers", "3", "--pipeline", Pipeline, "--group", Group, "--shards", $"{Shards}", "--partitions",
             $"{Partitions}");
@@ -47,9 +47,13 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     private string Pipeline => folder.File("pipeline.json");
 
     /// <param name="environment">More variables of the node's environment.</param>
-    public static async Task<NodeProcesses> StartAsync(params IReadOnlyList<(string Name, string Value)> environment)
+    public static Task<NodeProcesses> StartAsync(params IReadOnlyList<(string Name, string Value)> environment) => StartAsync(true, environment);
+
+    /// <param name="hasHistory">False removes the result history from the shipped pipeline.</param>
+    /// <param name="environment">More variables of the node's environment.</param>
+    public static async Task<NodeProcesses> StartAsync(bool hasHistory, params IReadOnlyList<(string Name, string Value)> environment)
     {
-        var processes = new NodeProcesses(environment);
+        var processes = new NodeProcesses(environment, hasHistory);
         try
         {
             const string announced = "bootstrap: ";
@@ -138,7 +142,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     /// <summary>Writes the pipeline's file anew.</summary>
     public void ChangePipeline(Func<string, string> change) => File.WriteAllText(Pipeline, change(File.ReadAllText(Pipeline)));
 
-    private static void WritePipeline(string file)
+    private static void WritePipeline(string file, bool hasHistory)
     {
         var pipeline = ShippedPipeline.Read();
         foreach (var name in new[] { "load_prediction", "evaluation_model", "station_guidance" })
@@ -149,6 +153,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
             if (name == "station_guidance") module["requires"] = new JsonArray(Load, Evaluation);
         }
 
+        if (!hasHistory) pipeline.Module("load_prediction").Remove("history");
         File.WriteAllText(file, pipeline.ToJsonString());
     }
 }

@@ -10,6 +10,7 @@ using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http;
+using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Kafka;
@@ -34,7 +35,7 @@ internal sealed class LiveNode : IAsyncDisposable
     public static readonly PipelineConfiguration Meters = PipelineFiles.Valid(SmallPipelines.Build(
         """ "METERS": { "envelope": "list", "window": 9, "fields": [{ "from": "value", "type": "number" }] } """, """ "m": { "topics": ["METERS"] } """));
 
-    private readonly SqliteCheckpointStore store;
+    private readonly CheckpointStore store;
     private readonly ILoggerFactory logging;
 
     public LiveNode(EmbeddedBroker broker, string folder, PipelineConfiguration pipeline, params IModule[] modules)
@@ -51,7 +52,7 @@ internal sealed class LiveNode : IAsyncDisposable
     public LiveNode(NodeOptions options, PipelineConfiguration pipeline, Func<NodeDependencies, NodeDependencies> configure, params IModule[] modules)
     {
         logging = LoggerFactory.Create(builder => builder.AddProvider(Log));
-        store = new SqliteCheckpointStore(options.Store.Path!, TestTimeouts.Sqlite);
+        store = options.Store.Path is { } path ? new SqliteCheckpointStore(path, TestTimeouts.Sqlite) : options.Store.Connect();
         var byName = modules.ToDictionary(module => module.Name);
         Host = new NodeHost(options, configure(new NodeDependencies
         {

@@ -86,12 +86,13 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (!isStarting && !node.IsStopping && !isExplained && conditions.MembershipProblem is { } membership)
             slight.Add($"The node is not a cluster member: {membership}");
         if (!isExplained && conditions.ConfigurationProblem is { } configuration) slight.Add(configuration);
+        if (!isExplained && !node.IsStopping) slight.AddRange(conditions.HistoryProblems);
         var status = grave.Count > 0 ? "unhealthy"
             : node.IsStopping ? "stopping"
             : isStarting ? "starting"
             : slight.Count > 0 || !isReady ? "degraded"
             : "healthy";
-        return new JsonObject
+        var health = new JsonObject
         {
             ["status"] = status,
             ["timestamp"] = DateTimeOffset.UtcNow.ToString("O"),
@@ -126,6 +127,17 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             ["problems"] = new JsonArray([.. grave.Concat(slight).Select(text => (JsonNode)text)]),
             ["notes"] = new JsonArray([.. notes.Select(text => (JsonNode)text)]),
         };
+        if (node.Observer.Metrics.History.Lag() is { Count: > 0 } lags)
+        {
+            health["history"] = new JsonObject
+            {
+                ["node"] = node.Options.NodeId,
+                ["lag_records"] = lags.Sum(lag => lag.Records),
+                ["lag_seconds"] = lags.Max(lag => lag.Seconds),
+            };
+        }
+
+        return health;
     }
 
     /// <summary>
@@ -144,6 +156,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             foreach (var entry in answer.Body["nodes"] as JsonArray ?? []) nodes.Add(entry?.DeepClone());
             foreach (var call in answer.Body["stuck_calls"] as JsonArray ?? []) stuck.Add(call?.DeepClone());
             foreach (var problem in answer.Body["problems"] as JsonArray ?? []) problems.Add($"{answer.Node}: {problem}");
+            if (answer.Body["history"] is { } history) health["history"] = history.DeepClone();
             // What all nodes say alike is told once.
             foreach (var note in answer.Body["notes"] as JsonArray ?? [])
             {

@@ -1,0 +1,124 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Node.History.Journal;
+
+namespace Analytics.Actors.Node.History.Feed;
+
+/// <summary>Splits the uploads of all releases into the results of their stations. The results are copies, so they outlive the record's buffer.</summary>
+internal static class UploadParser
+{
+    // 9999-12-31, the last day that a date can show.
+    private const double SecondsMax = 253_402_300_799;
+
+    private static readonly JsonDocumentOptions Options = new() { MaxDepth = 256 };
+
+    /// <summary>Returns null if the record is not an upload: another application wrote it, or it is a batch handler's own payload.</summary>
+    /// <param name="resultId">The header <c>aa-result-id</c> of a recomputed single result.</param>
+    public static IReadOnlyList<StationResult>? Parse(in LogRecord record, string? resultId = null)
+    {
+        if (!Origin.TryParse(record.Origin, out _)) return null;
+        try
+        {
+            using var document = JsonDocument.Parse(record.Value, Options);
+            return Parse(document.RootElement, record, resultId);
+        }
+        catch (Exception invalid) when (invalid is JsonException or InvalidOperationException)
+        {
+            // The second exception reports a string that is not valid Unicode.
+            return null;
+        }
+    }
+
+    private static List<StationResult>? Parse(JsonElement root, in LogRecord record, string? resultId)
+    {
+        if (Text(Field(root, "module")) is not { } module) return null;
+        var uploadedMs = Milliseconds(Field(root, "timestamp")) ?? Math.Max(0, record.TimestampMs);
+        var window = Field(root, "window");
+        var common = new StationResult
+        {
+            Station = "",
+            Json = default,
+            Module = module,
+            TimeMs = Milliseconds(Field(root, "record_timestamp")) ?? uploadedMs,
+            UploadedMs = uploadedMs,
+            BatchId = Text(Field(root, "batch_id")),
+            Revision = Revision(window) ?? Revision(root) ?? 1,
+            Origin = record.Origin,
+            ResultId = resultId,
+            Version = Text(Field(root, "version")),
+            IsRecomputed = record.IsRecomputed || Field(root, "recomputed").ValueKind == JsonValueKind.True,
+            WindowStart = Text(Field(window, "start")),
+            ForecastStartMs = Milliseconds(Field(root, "forecast_start")),
+        };
+        return common.BatchId is null ? ReadSingle(root, common) : ReadBatch(root, common);
+    }
+
+    private static List<StationResult>? ReadSingle(JsonElement root, StationResult common) =>
+        Text(Field(root, "station_id")) is { Length: > 0 } station && Field(root, "output") is { ValueKind: JsonValueKind.Object } output
+            ? [common with { Station = station, Json = WithoutStation(output) }]
+            : null;
+
+    private static List<StationResult>? ReadBatch(JsonElement root, StationResult common)
+    {
+        var items = Field(root, "stations") is { ValueKind: JsonValueKind.Array } current ? current : Field(root, "results");
+        if (items.ValueKind != JsonValueKind.Array) return null;
+        var (versions, starts) = (ByStation(Field(root, "versions")), ByStation(Field(root, "forecast_starts")));
+        var results = new List<StationResult>(items.GetArrayLength());
+        foreach (var item in items.EnumerateArray())
+        {
+            if (Text(Field(item, "station_id")) is not { Length: > 0 } station) return null;
+            results.Add(common with
+            {
+                Station = station,
+                Json = WithoutStation(item),
+                Version = versions.TryGetValue(station, out var version) ? Text(version) : common.Version,
+                ForecastStartMs = starts.TryGetValue(station, out var start) ? Milliseconds(start) : common.ForecastStartMs,
+            });
+        }
+
+        return results;
+    }
+
+    // A lookup by name in a JSON object is linear, and an upload can name thousands of stations.
+    private static Dictionary<string, JsonElement> ByStation(JsonElement map)
+    {
+        var values = new Dictionary<string, JsonElement>(StringComparer.Ordinal);
+        if (map.ValueKind != JsonValueKind.Object) return values;
+        foreach (var field in map.EnumerateObject()) values[field.Name] = field.Value;
+        return values;
+    }
+
+    // Copies the raw text of the fields, so that numbers keep their digits.
+    private static ReadOnlyMemory<byte> WithoutStation(JsonElement result)
+    {
+        var json = new ArrayBufferWriter<byte>(JsonMarshal.GetRawUtf8Value(result).Length);
+        json.Write("{"u8);
+        foreach (var field in result.EnumerateObject())
+        {
+            if (field.NameEquals("station_id"u8)) continue;
+            json.Write(json.WrittenCount > 1 ? ",\""u8 : "\""u8);
+            json.Write(JsonMarshal.GetRawUtf8PropertyName(field));
+            json.Write("\":"u8);
+            json.Write(JsonMarshal.GetRawUtf8Value(field.Value));
+        }
+
+        json.Write("}"u8);
+        return json.WrittenMemory;
+    }
+
+    private static JsonElement Field(JsonElement parent, string name) =>
+        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? value : default;
+
+    private static string? Text(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+
+    private static int? Revision(JsonElement parent) =>
+        Field(parent, "revision") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var revision) && revision >= 0 ? revision : null;
+
+    private static long? Milliseconds(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var seconds) && seconds is >= 0 and <= SecondsMax
+            ? (long)Math.Round(seconds * 1_000)
+            : null;
+}

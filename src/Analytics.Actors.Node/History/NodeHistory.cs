@@ -1,0 +1,194 @@
+using Akka.Actor;
+using Analytics.Actors.Node.History.Feed;
+using Analytics.Actors.Node.History.Journal;
+using Analytics.Actors.Node.Membership;
+
+namespace Analytics.Actors.Node.History;
+
+/// <summary>
+/// The result history on one node. It creates nothing until the pipeline has a module with <c>history</c>. It then starts the history's actors
+/// in the background, once in each actor system of the node, and runs the feed while this node is the feeder.
+/// </summary>
+internal sealed class NodeHistory : IResultHistory, IClusterExtension
+{
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly Lock gate = new();
+    private readonly HistoryContext context;
+    private readonly Lazy<OpenJournal> journal;
+    private TaskCompletionSource<HistoryRegion> available = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Incarnation? current;
+    private CancellationTokenSource? feeding;
+    private Task feed = Task.CompletedTask;
+    private bool isStopped;
+    private volatile bool isPrepared;
+
+    public NodeHistory(HistoryContext context)
+    {
+        this.context = context;
+        journal = new Lazy<OpenJournal>(Open);
+    }
+
+    public bool IsEnabled => context.Modules.Any();
+
+    /// <inheritdoc cref="FeedStatus.Problems"/>
+    public IReadOnlyList<string> Problems => IsEnabled ? context.Status.Problems() : [];
+
+    public void Maintain(ActorSystem system)
+    {
+        lock (gate)
+        {
+            // The loop of a terminated system may call once more after the node has rejoined.
+            if (isStopped || system.WhenTerminated.IsCompleted) return;
+            if (IsEnabled && (current?.System != system || current.HasFailed))
+            {
+                if (available.Task.IsCompleted) available = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                var starting = current = new Incarnation(system);
+                _ = Task.Run(() => StartAsync(starting));
+            }
+
+            UpdateFeed();
+        }
+    }
+
+    public async Task<HistoryPage> ReadAsync(HistoryQuery query, CancellationToken cancellation)
+    {
+        await PrepareAsync(cancellation).ConfigureAwait(false);
+        return await journal.Value.History.ReadAsync(query, cancellation).ConfigureAwait(false);
+    }
+
+    public async Task ForgetAsync(string station, CancellationToken cancellation)
+    {
+        var atMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        await PrepareAsync(cancellation).ConfigureAwait(false);
+        Task<HistoryRegion> region;
+        lock (gate) region = available.Task;
+        try
+        {
+            await (await region.WaitAsync(StartTimeout, cancellation).ConfigureAwait(false)).ForgetAsync(station, atMs, cancellation).ConfigureAwait(false);
+        }
+        catch (TimeoutException late)
+        {
+            throw new HistoryUnavailableException("The result history has not started on this node. Try again when the node is a cluster member.", late);
+        }
+    }
+
+    /// <summary>Stops the feed and this node's history actors without waiting for the journal. The task completes when the clients are closed.</summary>
+    public async Task StopAsync()
+    {
+        Task ending;
+        lock (gate)
+        {
+            isStopped = true;
+            UpdateFeed();
+            current?.StopRegion();
+            ending = feed;
+        }
+
+        await ending.ConfigureAwait(false);
+        if (journal.IsValueCreated) journal.Value.Database.Dispose();
+    }
+
+    private OpenJournal Open()
+    {
+        var database = context.Options.History is { } other ? JournalDatabase.At(other) : JournalDatabase.BesideStore(context.Options.Store);
+        var retention = new RetentionCache(context);
+        return new OpenJournal(database, new HistoryJournal(database, retention.Read, context.Time));
+    }
+
+    // A query may arrive before the feeder has created the table.
+    private async Task PrepareAsync(CancellationToken cancellation)
+    {
+        if (!isPrepared) await journal.Value.History.PrepareAsync(cancellation).ConfigureAwait(false);
+        isPrepared = true;
+    }
+
+    private async Task StartAsync(Incarnation incarnation)
+    {
+        try
+        {
+            var hasShards = context.Options.Roles.Shard;
+            var region = await HistoryActors.StartRegionAsync(incarnation.System, journal.Value.History, hasShards).ConfigureAwait(false);
+            context.Status.Succeeded(HistoryOperation.Start);
+            lock (gate)
+            {
+                incarnation.Region = region;
+                if (isStopped) incarnation.StopRegion();
+                if (isStopped || current != incarnation) return;
+                available.TrySetResult(new HistoryRegion(region));
+            }
+
+            if (hasShards) HistoryActors.StartFeederElection(incarnation.System, isFeeder => SetFeeder(incarnation, isFeeder));
+        }
+        catch (Exception failure)
+        {
+            lock (gate)
+            {
+                incarnation.HasFailed = true;
+                if (isStopped || current != incarnation) return;
+            }
+
+            context.Status.Failed(HistoryOperation.Start, $"The result history cannot start its actors; retrying. Cause: {failure.Message}");
+        }
+    }
+
+    private void SetFeeder(Incarnation incarnation, bool isFeeder)
+    {
+        lock (gate)
+        {
+            incarnation.IsFeeder = isFeeder;
+            UpdateFeed();
+        }
+    }
+
+    // The caller holds the lock.
+    private void UpdateFeed()
+    {
+        var isWanted = !isStopped && current is { IsFeeder: true } && IsEnabled;
+        if (isWanted == (feeding is not null)) return;
+        if (feeding is { } running)
+        {
+            _ = running.CancelAsync();
+            feeding = null;
+            return;
+        }
+
+        var (previous, token) = (feed, (feeding = new CancellationTokenSource()).Token);
+        var next = new HistoryFeed(context, journal.Value.Database, journal.Value.History, new HistoryRegion(current!.Region!), current.System);
+        feed = Task.Run(async () =>
+        {
+            await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await next.RunAsync(token).ConfigureAwait(false);
+        }, CancellationToken.None);
+    }
+
+    private sealed record OpenJournal(JournalDatabase Database, HistoryJournal History);
+
+    /// <summary>The history's actors in one actor system.</summary>
+    private sealed class Incarnation(ActorSystem system)
+    {
+        public ActorSystem System => system;
+        public IActorRef? Region { get; set; }
+        public bool IsFeeder { get; set; }
+        public bool HasFailed { get; set; }
+
+        // A graceful hand-off would wait for the journal, and the node's own shards would wait for that hand-off.
+        public void StopRegion() => Region?.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+    }
+
+    /// <summary>The retention by module. Every request reads it, so it is built once per pipeline.</summary>
+    private sealed class RetentionCache(HistoryContext context)
+    {
+        private volatile Tuple<object, IReadOnlyDictionary<string, long>>? known;
+
+        public IReadOnlyDictionary<string, long> Read()
+        {
+            var pipeline = context.Pipeline();
+            if (known is { } cached && ReferenceEquals(cached.Item1, pipeline)) return cached.Item2;
+            var retention = pipeline.Modules.Values.Where(module => module.HistoryMs is not null)
+                .ToDictionary(module => module.Name, module => module.HistoryMs!.Value, StringComparer.Ordinal);
+            known = new(pipeline, retention);
+            return retention;
+        }
+    }
+}

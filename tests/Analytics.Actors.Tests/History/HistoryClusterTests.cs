@@ -1,0 +1,76 @@
+using System.Net;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tests.Storage;
+using static Analytics.Actors.Tests.History.HistoryRig;
+
+namespace Analytics.Actors.Tests.History;
+
+/// <summary>Tests the history on PostgreSQL while nodes and the database stop.</summary>
+public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
+{
+    [Fact]
+    public async Task The_other_node_continues_when_the_feeder_stops_and_a_node_without_shards_answers_queries()
+    {
+        await using var rig = new HistoryRig();
+        var options = rig.Options with { Store = new StoreOptions { Url = server.NewSchema() } };
+        string[] stations = [.. Enumerable.Range(0, 12).Select(number => $"s{number}")];
+        await using var first = await rig.StartAsync(options);
+        await using var second = await rig.StartAsync(options with { NodeId = "node-2" });
+        await using var api = await rig.StartAsync(options with { NodeId = "node-3", Roles = new NodeRoles(false, false, true) });
+        await rig.SendAsync([1, 2], stations);
+        foreach (var station in stations) await ExpectAsync(api, station, 1, 2);
+        first.Log.Of("HistoryFeedStarted").ShouldHaveSingleItem();
+        second.Log.Of("HistoryFeedStarted").ShouldBeEmpty();
+        (await second.ReadAsync("/health"))["history"]!["node"]!.GetValue<string>().ShouldBe("node-1");
+
+        await rig.SendAsync(Enumerable.Range(3, 10), stations);
+        (await first.Host.StopAsync()).ShouldBeEmpty();
+        await rig.SendAsync([13], stations);
+        foreach (var station in stations) await ExpectAsync(api, station, [.. Enumerable.Range(1, 13)]);
+        second.Log.Of("HistoryFeedStarted").ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public async Task Results_flow_while_the_journal_is_unreachable_and_the_history_catches_up()
+    {
+        await using var rig = new HistoryRig();
+        var options = rig.Options with { History = new StoreOptions { Url = server.NewSchema() } };
+        server.Stop("immediate");
+        await using var node = await StartAndCheckAsync();
+        await ExpectAsync(node, "a", 1, 2);
+        await WaitStatusAsync(node, "healthy");
+
+        server.Stop("immediate");
+        try
+        {
+            await rig.SendAsync([3], "a");
+            await rig.Platform.ReadAsync(Output, 3);
+            await WaitStatusAsync(node, "degraded");
+            (await node.ScrapeAsync()).Value("data_analysis_history_lag_records", "topic", Output).ShouldBe(1);
+        }
+        finally
+        {
+            server.Start();
+        }
+
+        await ExpectAsync(node, "a", 1, 2, 3);
+
+        async Task<Http.LiveNode> StartAndCheckAsync()
+        {
+            try
+            {
+                var started = await rig.StartAsync(options);
+                await rig.SendAsync([1, 2], "a");
+                await rig.Platform.ReadAsync(Output, 2);
+                await WaitStatusAsync(started, "degraded");
+                (await started.ReadAsync("/health"))["problems"]!.ToString().ShouldContain("result history");
+                (await started.GetAsync("/health/ready")).Status.ShouldBe(HttpStatusCode.OK);
+                return started;
+            }
+            finally
+            {
+                server.Start();
+            }
+        }
+    }
+}
