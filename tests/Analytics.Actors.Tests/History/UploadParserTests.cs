@@ -1,5 +1,6 @@
 using System.Text;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.History.Feed;

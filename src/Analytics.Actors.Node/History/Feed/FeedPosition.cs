@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Positions;
 
 namespace Analytics.Actors.Node.History.Feed;
