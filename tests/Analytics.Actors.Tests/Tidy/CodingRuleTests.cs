@@ -37,6 +37,7 @@ public partial class CodingRuleTests
         ("Checkpoints/ISchemaVerdictStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
         ("Checkpoints/IShardRows.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
         ("Modules/IModule.cs", "ValueTask", "modules run in the host's pool and may wait"),
+        ("Modules/IBatchHandler.cs", "ValueTask", "the interface that users implement: a batch handler may do I/O"),
         ("Records/Binary/BufferPool.cs", "Lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
         ("Records/Binary/BufferPool.cs", "lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
         ("Nodes/ShardLoads.cs", "ValueTask", "the one helper on the store's port that makes messages"),
