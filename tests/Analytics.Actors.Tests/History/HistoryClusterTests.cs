@@ -31,6 +31,20 @@ public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture
     }
 
     [Fact]
+    public async Task A_node_that_rejoins_with_a_new_actor_system_feeds_the_history_again()
+    {
+        await using var rig = new HistoryRig();
+        await using var node = await rig.StartAsync(rig.Options with { Store = new StoreOptions { Url = server.NewSchema() } });
+        await rig.SendAsync([1], "a");
+        await ExpectAsync(node, "a", 1);
+        var cluster = node.Host.Connections!.Membership.Cluster!;
+        cluster.Down(cluster.SelfAddress);
+        await node.WaitUntilAsync("a second feed", () => Task.FromResult(node.Log.Of("HistoryFeedStarted").Count == 2));
+        await rig.SendAsync([2], "a");
+        await ExpectAsync(node, "a", 1, 2);
+    }
+
+    [Fact]
     public async Task Results_flow_while_the_journal_is_unreachable_and_the_history_catches_up()
     {
         await using var rig = new HistoryRig();

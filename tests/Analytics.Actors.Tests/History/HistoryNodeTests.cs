@@ -1,6 +1,8 @@
 using System.Text;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History.Feed;
+using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Tests.Http;
 using static Analytics.Actors.Tests.History.HistoryRig;
 
@@ -88,6 +90,36 @@ public sealed class HistoryNodeTests
         await rig.SendAsync([3], "a", "b");
         await ExpectAsync(node, "b", 1, 2, 3);
         await ExpectAsync(node, "a", 3);
+    }
+
+    [Fact]
+    public async Task Offsets_that_are_ahead_of_an_emptied_journal_are_not_trusted()
+    {
+        await using var rig = new HistoryRig();
+        using var database = JournalDatabase.BesideStore(rig.Options.Store);
+        await using (var first = await rig.StartAsync())
+        {
+            await rig.SendAsync([1], "a");
+            await ExpectAsync(first, "a", 1);
+            await first.WaitUntilAsync("a commit", async () => (await new FeedOffsets(database).LoadAsync(CancellationToken.None)).Count > 0);
+        }
+
+        (await database.DeleteAsync("1 = 1", [], CancellationToken.None)).ShouldBe(1);
+        await using var second = await rig.StartAsync();
+        await ExpectAsync(second, "a", 1);
+    }
+
+    [Fact]
+    public async Task The_feeder_deletes_expired_results_of_silent_stations()
+    {
+        await using var rig = new HistoryRig();
+        using var database = JournalDatabase.BesideStore(rig.Options.Store);
+        await using var node = await rig.StartAsync();
+        await rig.SendAsync([1], "a");
+        await ExpectAsync(node, "a", 1);
+        await ApplyAsync(node, "1s");
+        await node.WaitUntilAsync("an empty journal", async () =>
+            (await database.QueryAsync($"SELECT 1 FROM {JournalDatabase.Table}", [], _ => 0, CancellationToken.None)).Count == 0);
     }
 
     private static async Task ApplyAsync(LiveNode node, string? history) =>

@@ -38,6 +38,7 @@ internal static class SchemaSamples
         {
           "kafka": { "bootstrapServers": "a:1", "common": { "security.protocol": "SASL_SSL" }, "token": { "file": "token" } },
           "store": { "path": "a.db" },
+          "history": { "path": "b.db" },
           "pools": { "heavy": { "processes": 2 } },
           "http": {
             "tokens": [{ "name": "ops", "token": "0123456789abcdef", "rights": "read" }],
