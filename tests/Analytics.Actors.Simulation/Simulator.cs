@@ -14,6 +14,7 @@ internal sealed record SimulationResult(
     public bool UsesTelemetry { get; init; }
     public bool UsesForecasts { get; init; }
     public bool UsesWarm { get; init; }
+    public bool UsesHandlers { get; init; }
 }
 
 /// <summary>Runs one seed: a phase with faults, then a healing phase in which the cluster must become idle with all invariants intact.</summary>
@@ -27,6 +28,7 @@ internal static class Simulator
         if (bug.UsesTelemetry) return TelemetrySimulator.Run(seed, bug, nodes, keepsHistory);
         if (bug.UsesForecasts) return ForecastSimulator.Run(seed, bug, nodes, keepsHistory);
         if (bug.UsesWarm) return WarmSimulator.Run(seed, bug, nodes, keepsHistory);
+        if (bug.UsesHandlers) return HandlerSimulator.Run(seed, bug, nodes, keepsHistory);
         var world = new World(seed, keepsHistory);
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
@@ -87,6 +89,7 @@ internal static class Simulator
             world.NowMs - World.StartMs)
         {
             UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts, UsesWarm = cluster.Bug.UsesWarm,
+            UsesHandlers = cluster.Bug.UsesHandlers,
         };
     }
 

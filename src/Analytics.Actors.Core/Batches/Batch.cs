@@ -233,7 +233,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         // The call of a handler has no origin, so its number takes the place of the upload's sequence.
         var sent = configuration.Handler is null
             ? outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces)
-            : new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, opening, expected[0].Station, Revision, value, traces, nowMs));
+            : new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs));
         if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
         (traces, IsReprocessed, PipelineVersion) = (default, false, null);

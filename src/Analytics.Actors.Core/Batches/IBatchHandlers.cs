@@ -6,8 +6,7 @@ namespace Analytics.Actors.Core.Batches;
 /// <summary>Takes the uploads of modules that have a batch handler, in place of the outbox.</summary>
 internal interface IBatchHandlers
 {
-    /// <summary>Queues a handler call for one revision of a batch. Returns a number that is higher for each call of the shard.</summary>
-    /// <param name="station">A station of the batch. Resharding keeps the calls of a single-station batch in that station's shard.</param>
+    /// <summary>Queues a handler call for the current revision of a batch. Returns a number that is higher for each call of the shard.</summary>
     /// <param name="upload">The upload that the module would send without a handler.</param>
-    long Add(ModuleConfiguration module, in PendingBatch batch, string station, int revision, byte[] upload, TraceParents traces, long nowMs);
+    long Add(ModuleConfiguration module, Batch batch, byte[] upload, TraceParents traces, long nowMs);
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
@@ -62,14 +63,16 @@ internal sealed class BatchHandlers : IBatchHandlers
         }
     }
 
-    public long Add(ModuleConfiguration module, in PendingBatch batch, string station, int revision, byte[] upload, TraceParents traces, long nowMs) =>
+    public long Add(ModuleConfiguration module, Batch batch, byte[] upload, TraceParents traces, long nowMs) =>
         Add(new HandlerCallState
         {
             Module = module.Name,
             OutputTopic = module.OutputTopic,
-            Batch = BatchStateMessage.ToMessage(batch with { TraceParent = null, RecordMs = 0 }),
-            Station = batch.IsHome ? station : "",
-            Revision = revision,
+            Batch = BatchStateMessage.ToMessage(batch.Opening with { TraceParent = null, RecordMs = 0 }),
+            Station = batch.Opening.IsHome ? batch.Expected.First().Station : "",
+            Revision = batch.Revision,
+            ExpectedCount = batch.ExpectedCount,
+            ReportedCount = batch.ReportedCount,
             Upload = UnsafeByteOperations.UnsafeWrap(upload),
             TraceParents = { traces.All },
         }, nowMs);
@@ -77,13 +80,18 @@ internal sealed class BatchHandlers : IBatchHandlers
     /// <summary>Queues the call of a dead letter again, behind the calls that are pending.</summary>
     public void Replay(DeadLetter letter, long nowMs)
     {
-        var (module, batchId, revision) = HandlerCall.Identify(letter);
+        // A result may be nested 64 levels deep, and the upload adds two levels.
+        using var document = JsonDocument.Parse(letter.Bytes, new JsonDocumentOptions { MaxDepth = 128 });
+        var upload = document.RootElement;
+        var expected = upload.GetProperty("expected_count").GetInt32();
         Add(new HandlerCallState
         {
-            Module = module,
+            Module = upload.GetProperty("module").GetString(),
             OutputTopic = letter.Source.Topic,
-            Batch = new OpenBatch { BatchId = batchId },
-            Revision = revision,
+            Batch = new OpenBatch { BatchId = upload.GetProperty("batch_id").GetString() },
+            Revision = upload.GetProperty("revision").GetInt32(),
+            ExpectedCount = expected,
+            ReportedCount = expected - upload.GetProperty("missing").GetArrayLength(),
             Upload = UnsafeByteOperations.UnsafeWrap(letter.Bytes),
             ReplayOf = $"{letter.Id}",
         }, nowMs);

@@ -1,9 +1,6 @@
-using System.Buffers.Text;
-using System.Text.Json;
 using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows.Shaping;
 
@@ -26,7 +23,7 @@ internal sealed class HandlerCall
     public HandlerCall(string key, HandlerCallState state, long triggerId)
     {
         (Key, State) = (key, state);
-        Trigger = new Trigger(triggerId, state.Module);
+        Trigger = new Trigger(triggerId, $"{state.Module}.handler");
         Trigger.AddBatch(BatchStateMessage.FromMessage(state.Batch));
         foreach (var trace in state.TraceParents) Trigger.AddTrace(trace);
     }
@@ -53,14 +50,5 @@ internal sealed class HandlerCall
         // The legacy upload format calls the list "results", and the current format calls it "stations".
         var values = Array.ConvertAll(Fields, name => upload.GetJson(name) is { IsEmpty: false } value ? value : upload.GetJson("stations"));
         return new ModuleInput(BatchId, State.CreatedMs, [new TopicFragment(State.OutputTopic, new JsonFragment(Fields, values))], NoTopics);
-    }
-
-    /// <summary>Returns the module, batch id and revision of the upload in a dead letter with the reason <see cref="DeadLetter.HandlerFailed"/>.</summary>
-    public static (string Module, string BatchId, int Revision) Identify(DeadLetter letter)
-    {
-        var upload = JsonFragment.Parse(letter.Bytes);
-        return (TextOf("module"), TextOf("batch_id"), Utf8Parser.TryParse(upload.GetJson("revision").Span, out int revision, out _) ? revision : 0);
-
-        string TextOf(string name) => JsonElement.Parse(upload.GetJson(name).Span).GetString()!;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class HandlerOutcomes(ShardOutputs outputs)
                 outputs.Upload(module.OutputTopic, call.BatchId, outcome.Json.ToArray(), call.BatchId, nowMs, call.Trigger.Traces);
                 break;
             case { Kind: CallOutcomeKind.Nothing, Reason: CallOutcome.NoCode }:
-                Fail(call, CallOutcomeKind.Error, "the pipeline names no code for the handler, and the application has not registered one", nowMs);
+                Fail(call, CallOutcomeKind.Error, CallOutcome.NoHandler, nowMs);
                 break;
             case { Kind: CallOutcomeKind.Nothing }:
                 Report(call, outcome.Kind, outcome.Reason, true);
@@ -45,7 +45,7 @@ internal sealed class HandlerOutcomes(ShardOutputs outputs)
     {
         var state = call.State;
         Report(call, kind, why, true);
-        var reason = new Rejection(DeadLetter.HandlerFailed, $"{state.Module}.handler failed for batch {call.BatchId}, revision {state.Revision}: {why}");
+        var reason = new Rejection(DeadLetter.HandlerFailed, $"{call.Trigger.Module} failed for batch {call.BatchId}, revision {state.Revision}: {why}");
         outputs.Reject(DeadLetter.Of(new SourcePartition(state.OutputTopic, 0, 0), -1, 0, "", reason, state.Upload.Memory, nowMs) with
         {
             TraceParent = call.Trigger.Traces.Newest,

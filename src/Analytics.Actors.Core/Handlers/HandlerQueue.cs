@@ -11,7 +11,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
 {
     private readonly Queue<HandlerCall> calls = new();
     private readonly ModuleConfiguration handler = module.Handler!;
-    private bool isStuck;
+    private bool isRunning, isStuck;
 
     public string Id => "";
 
@@ -21,15 +21,15 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     /// <summary>The pending calls, oldest first.</summary>
     public IReadOnlyCollection<HandlerCall> Calls => calls;
 
-    /// <summary>True if an attempt of the oldest call is in progress.</summary>
-    public bool IsRunning { get; private set; }
-
     /// <summary>The size of the results of all pending calls.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>When the oldest call may start, in ms; null if it is running or waits for something other than time.</summary>
-    public long? NextDueMs => !IsRunning && !isStuck && !register.IsClosed && !register.IsHolding
+    public long? NextDueMs => !isRunning && !isStuck && !register.IsClosed && !register.IsHolding
         && calls.TryPeek(out var next) && !next.Trigger.AwaitsIsolation ? next.Trigger.RetryDueMs : null;
+
+    /// <summary>Returns the state of a pending call, for diagnostics: running, retry or queued.</summary>
+    public string StateOf(HandlerCall call) => isRunning && call == calls.Peek() ? "running" : call.Trigger.RetryDueMs > 0 ? "retry" : "queued";
 
     public void Add(HandlerCall call)
     {
@@ -56,7 +56,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
             else
             {
                 trigger.Attempts++;
-                IsRunning = true;
+                isRunning = true;
                 rows.Change(call);
                 register.Begin(handler, trigger, call.ToInput());
             }
@@ -65,7 +65,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
 
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
-        (IsRunning, isStuck) = (false, !releases);
+        (isRunning, isStuck) = (false, !releases);
         if (outcome.Kind == CallOutcomeKind.Error && trigger.Attempts <= handler.Retries)
         {
             outcomes.Retry(calls.Peek(), outcome);
@@ -102,8 +102,8 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     /// <summary>Interrupts the running call for a graceful stop. An interrupted call does not count as an attempt.</summary>
     public void Interrupt()
     {
-        if (!IsRunning) return;
-        IsRunning = false;
+        if (!isRunning) return;
+        isRunning = false;
         calls.Peek().Trigger.Attempts--;
         rows.Change(calls.Peek());
     }

@@ -178,12 +178,16 @@ internal static class PipelineRules
         ModuleConfiguration module, IReadOnlyDictionary<string, ModuleConfiguration> modules, IReadOnlyDictionary<string, TopicConfiguration> topics,
         ConfigurationProblems problems)
     {
+        var path = ConfigurationProblems.Join(ConfigurationProblems.Join(ConfigurationProblems.Join("modules", module.Name), "batch"), "handler");
+        var shown = module.Batch.HandlerCode?.ToString() ?? "true";
+        if (module.HistoryMs is not null)
+            problems.Warn(path, shown,
+                "the module's \"history\" reads the output topic, so it keeps results only if the handler returns the standard upload format");
         if (!topics.TryGetValue(module.OutputTopic, out var output)
             || output is { Scope: TopicScope.Station, Mode: not UpdateMode.Second, HasUploadFormat: true }
             || modules.Values.FirstOrDefault(other => other.Enabled && other.Topics.Contains(output.Name)) is not { } reader)
             return;
-        var path = ConfigurationProblems.Join(ConfigurationProblems.Join(ConfigurationProblems.Join("modules", module.Name), "batch"), "handler");
-        var (shown, reads) = (module.Batch.HandlerCode?.ToString() ?? "true", $"module \"{reader.Name}\" reads topic \"{output.Name}\" from Kafka");
+        var reads = $"module \"{reader.Name}\" reads topic \"{output.Name}\" from Kafka";
         if (output.HasUploadFormat)
             problems.Add(path, shown, $"{reads} and expects standard uploads, but the handler replaces them. "
                 + "Declare the format of the handler's records with the topic's \"envelope\", or remove the handler");

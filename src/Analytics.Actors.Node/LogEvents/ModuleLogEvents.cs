@@ -11,6 +11,14 @@ internal static partial class ModuleLogEvents
     [LoggerMessage(7, LogLevel.Warning, "CallFailed: A call of module {Module} for station {StationId} failed: {Reason}{Again}", EventName = "CallFailed")]
     public static partial void CallFailed(this ILogger logger, string module, string stationId, string reason, string again);
 
+    [LoggerMessage(27, LogLevel.Warning,
+        "HandlerFailed: A call of {Module} for batch {BatchId}, revision {Revision}, failed: {Reason}{Again}", EventName = "HandlerFailed")]
+    public static partial void HandlerFailed(this ILogger logger, string module, string batchId, int revision, string reason, string again);
+
+    [LoggerMessage(28, LogLevel.Debug,
+        "HandlerFinished: The call of {Module} for batch {BatchId}, revision {Revision}, ended with {Outcome}.", EventName = "HandlerFinished")]
+    public static partial void HandlerFinished(this ILogger logger, string module, string batchId, int revision, string outcome);
+
     [LoggerMessage(40, LogLevel.Information,
         "ModuleLoaded: Module {Module} {Version} was loaded by Python {Python} in worker process {Process}.",
         EventName = "ModuleLoaded")]

@@ -47,7 +47,8 @@ internal static class Traces
     /// <summary>The code of a call begins; <see cref="EndCall"/> ends it.</summary>
     public static Activity? BeginCall(ModuleCall call) => call.TraceParents.Count == 0 ? null
         : Begin(ActivityKind.Internal, $"call {call.Module.Name}", call.TraceParents)?
-            .SetTag("analytics.module", call.Module.Name).SetTag("analytics.station", call.Input.Station).SetTag("analytics.attempt", call.Id.Attempt);
+            .SetTag("analytics.module", call.Module.Name).SetTag(call.Module.HandlerOf is null ? "analytics.station" : "analytics.batch", call.Input.Station)
+            .SetTag("analytics.attempt", call.Id.Attempt);
 
     public static void EndCall(Activity activity, in CallOutcome outcome)
     {

@@ -8,7 +8,8 @@ namespace Analytics.Actors.Simulation;
 /// <summary>
 /// Checks the rules for module calls. Calls for one station and module never overlap within a process. After an owner failed to release its shard, a
 /// call starts only after a checkpoint with its attempt has committed, if it is for an event-time window or is triggered within the first
-/// checkpoints. No owner commits after its final checkpoint. The last attempt after process deaths runs in isolation.
+/// checkpoints. No owner commits after its final checkpoint. The last attempt after process deaths runs in isolation. The calls of a
+/// batch handler follow the same rules, as if they were the calls of one station per shard.
 /// </summary>
 internal sealed class CallChecker(Cluster cluster)
 {
@@ -16,6 +17,7 @@ internal sealed class CallChecker(Cluster cluster)
     private readonly Dictionary<(ShardId Shard, string Station), byte[]> rows = [];
     private readonly Dictionary<ShardId, bool> released = [];
     private readonly Dictionary<(ShardId Shard, Epoch Epoch), (int Checkpoints, long BelowTrigger)> writeAhead = [];
+    private readonly StoredHandlerCalls handlerCalls = new();
     private int generation;
 
     public void Observe(StoreEntry entry, Action<Finding> report)
@@ -24,6 +26,7 @@ internal sealed class CallChecker(Cluster cluster)
         {
             generation = cluster.Store.Generation;
             rows.Clear();
+            handlerCalls.Clear();
             released.Clear();
             writeAhead.Clear();
             foreach (var earlier in cluster.Store.Timeline.Where(earlier => earlier != entry)) Take(earlier, _ => { });
@@ -49,16 +52,18 @@ internal sealed class CallChecker(Cluster cluster)
     public void OnCallStart(SimulatedProcess process, ModuleCall call, Action<Finding> report)
     {
         var station = call.Input.Station;
-        var key = (process.Name, call.Id.Shard, call.Id.Epoch, station, call.Module.Name);
+        var key = (process.Name, call.Id.Shard, call.Id.Epoch, OwnerOf(call), call.Module.Name);
         if (!running.TryAdd(key, call.Id))
             report(new Finding($"{process.Name}: call {call.Id} of {call.Module.Name} for {station} begins while {running[key]} runs", station));
         // Whatever a zombie's rows have become since: nothing that it does commits.
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
         if (!writeAhead.TryGetValue((call.Id.Shard, call.Id.Epoch), out var care) || (call.Id.Trigger >= care.BelowTrigger && call.Input.Span is null)) return;
         var state = rows.TryGetValue((call.Id.Shard, station), out var row) ? StationState.Parser.ParseFrom(row) : null;
-        if (state?.Triggers.FirstOrDefault(trigger => trigger.Id == call.Id.Trigger && trigger.Attempts >= call.Id.Attempt) is { } stored)
+        var stored = call.Module.HandlerOf is not null ? handlerCalls.FailuresOf(call)
+            : state?.Triggers.FirstOrDefault(trigger => trigger.Id == call.Id.Trigger && trigger.Attempts >= call.Id.Attempt)?.Failures;
+        if (stored is { } failures)
         {
-            if (call.Id.Attempt - 1 - stored.Failures >= Math.Max(1, RetriesOf(call))) RequireAlone(process, call, report);
+            if (call.Id.Attempt - 1 - failures >= Math.Max(1, RetriesOf(call))) RequireAlone(process, call, report);
             return;
         }
 
@@ -68,9 +73,11 @@ internal sealed class CallChecker(Cluster cluster)
 
     /// <summary>Records that the module's code has returned.</summary>
     public void OnCallEnd(SimulatedProcess process, ModuleCall call) =>
-        running.Remove((process.Name, call.Id.Shard, call.Id.Epoch, call.Input.Station, call.Module.Name));
+        running.Remove((process.Name, call.Id.Shard, call.Id.Epoch, OwnerOf(call), call.Module.Name));
 
-    private int RetriesOf(ModuleCall call) => (cluster.Settings.Pipeline.Modules.GetValueOrDefault(call.Module.Name) ?? call.Module).Retries;
+    private static string OwnerOf(ModuleCall call) => call.Module.HandlerOf is null ? call.Input.Station : "";
+
+    private int RetriesOf(ModuleCall call) => (cluster.Settings.Pipeline.Modules.GetValueOrDefault(call.Module.HandlerOf ?? call.Module.Name) ?? call.Module).Retries;
 
     // Calls of a closed shard and calls that have timed out cannot be stopped, so they do not count.
     private void RequireAlone(SimulatedProcess process, ModuleCall call, Action<Finding> report)
@@ -103,6 +110,7 @@ internal sealed class CallChecker(Cluster cluster)
             writeAhead[(entry.Shard, entry.Epoch)] = care;
         }
 
+        handlerCalls.Apply(committed.Checkpoint);
         foreach (var row in committed.Checkpoint.Entities.Where(row => row.Kind == EntityKind.Station))
         {
             if (row.State is null) rows.Remove((entry.Shard, row.Key));

@@ -131,6 +131,7 @@ internal sealed class Checkers(Cluster cluster)
     public void CallBegins(SimulatedProcess process, ModuleCall call)
     {
         calls.OnCallStart(process, call, Report);
+        if (call.Module.HandlerOf is not null) return;
         merges.OnCallStart(call, Report);
         tariffs.OnCallStart(call, Report);
         if (call.Input.Span is { } span)

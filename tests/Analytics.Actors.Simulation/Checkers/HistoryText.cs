@@ -18,6 +18,9 @@ internal static class HistoryText
         StationCommandExecuted steered => $"{steered.Order} of {steered.Station}, order {steered.Number}",
         TimerFired fired => $"timer {fired.Kind} of {fired.Entity}",
         DeadLettered lettered => $"dead letter of {lettered.Letter.Source} {lettered.Letter.Offset}, {lettered.Letter.Station}: {lettered.Letter.Reason}",
+        HandlerCallQueued queued => $"revision {queued.Revision} of batch {queued.Module} {queued.BatchId} waits for its handler",
+        HandlerCallEnded ended =>
+            $"{ended.Handler} of {ended.BatchId}, revision {ended.Revision}: {ended.Outcome} {ended.Reason}{(ended.IsFinal ? "" : ", retrying")}",
         Uploaded uploaded => $"{uploaded.Topic} {uploaded.Key} {System.Text.Encoding.UTF8.GetString(uploaded.Value.Span)}",
         _ => happened.ToString(),
     };

@@ -21,12 +21,15 @@ internal sealed class SimulatedModules(Cluster cluster)
         var faults = cluster.Faults;
         var saw = InputText(call);
         cluster.Checkers.CallBegins(process, call);
-        if (call.Module.Name == Workload.First && saw.Contains($"\"{Poison}", StringComparison.Ordinal))
+        var isHandler = call.Module.HandlerOf is not null;
+        if (isHandler ? saw.Contains(HandlerWorkload.Poison, StringComparison.Ordinal)
+            : call.Module.Name == Workload.First && saw.Contains($"\"{Poison}", StringComparison.Ordinal))
         {
             World.After(World.Between(1, 40), () => process.Post(() =>
             {
                 World.Note($"{process.Name}: the call of {call.Module.Name} for {call.Input.Station}, attempt {call.Id.Attempt}, kills the process");
-                cluster.Checkers.Killed(call.Input.Station, call.Id.Trigger);
+                // Each owner numbers the calls of a handler again, but a batch's revision stays the same.
+                cluster.Checkers.Killed(call.Input.Station, isHandler ? call.Input.GetElement("revision").GetInt32() : call.Id.Trigger);
                 process.Crash();
             }));
             return;

@@ -128,6 +128,7 @@ internal sealed class SimulatedProcess
                 if (shard.Batches.Batches.Values.Any(batch => batch.IsOpen || !cluster.Checkers.HasSkipped))
                     yield return $"{Name}: shard {shard.Id} has {shard.Batches.Batches.Count} batches";
                 if (shard.Batches.WaitingRevisions > 0) yield return $"{Name}: shard {shard.Id} has {shard.Batches.WaitingRevisions} revisions to send";
+                if (shard.Handlers.PendingCount > 0) yield return $"{Name}: shard {shard.Id} has {shard.Handlers.PendingCount} handler calls";
                 if (shard.Calls.Stuck.Any()) yield return $"{Name}: shard {shard.Id} has calls past their time";
                 var owed = shard.Stations.Values.Sum(station => station.Queues.Where(queue => queue.Key != Workload.Watch).Sum(queue => queue.Value.Count));
                 if (shard.Stations.Values.Any(station => station.WaitingForSecond.Count > 0))

@@ -80,5 +80,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The run uses the warm workload instead of the standard workload.</summary>
     public bool UsesWarm { get; init; }
 
+    /// <summary>The run uses the batch handler workload instead of the standard workload.</summary>
+    public bool UsesHandlers { get; init; }
+
     public static PlantedBug None => new("none", "");
 }

@@ -42,16 +42,19 @@ internal static class ReshardBugs
         return moved with { State = state.ToByteArray() };
     }
 
-    private sealed class Rows(IShardRows rows) : IShardRows
+    /// <summary>Filters what resharding reads and writes.</summary>
+    internal sealed class Rows(IShardRows rows) : IShardRows
     {
         public Func<StoredShards, StoredShards> OnRead { get; init; } = shards => shards;
         public Func<StoredShards, StoredShards> OnWrite { get; init; } = shards => shards;
         public Func<MovedEntity, MovedEntity> OnMove { get; init; } = moved => moved;
+        public EntityKind? Hidden { get; init; }
         public Action<ShardState> OnState { get; init; } = _ => { };
 
         public StoredShards Read() => OnRead(rows.Read());
 
-        public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit) => rows.ReadPage(shard, kind, after, limit);
+        public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit) =>
+            kind == Hidden ? [] : rows.ReadPage(shard, kind, after, limit);
 
         public void Move(ShardId from, IReadOnlyList<MovedEntity> moved) => rows.Move(from, [.. moved.Select(OnMove)]);
 

@@ -20,7 +20,8 @@ public partial class LogEventTests
     private const string Released = """
         1=BatchOpened 2=BatchAnswer 3=BatchTimedOut 4=GlobalCached 5=GlobalApplied 6=RecordsFetched 7=CallFailed 8=DeadLetter 9=RecordMissing
         10=AnswerLate 11=ShardReleased 12=SourcePositioned 13=PartitionStopped 14=Gap 15=LoopFailed 16=NewPartition 20=BatchRevised 21=BatchForgotten
-        22=OutputTakenBack 24=DeadLetterClosed 25=StationSteered 26=RecordMisplaced 30=ConfigurationTakenOver 31=ConfigurationApplied 32=ShardTakenOver
+        22=OutputTakenBack 24=DeadLetterClosed 25=StationSteered 26=RecordMisplaced 27=HandlerFailed 28=HandlerFinished
+        30=ConfigurationTakenOver 31=ConfigurationApplied 32=ShardTakenOver
         33=ShardFenced 34=EntriesNoticed 40=ModuleLoaded 41=ModuleOutput 42=ModuleRaised 43=RecordStoppedNode 50=MemoryReturned
         60=Warming 61=WarmingFinished 100=NodeStarted
         101=NodeLeaving 102=NodeStopped 103=NodeWaits 104=NodeWarning 105=LoopHangs 106=StoreUpgraded 107=Reshard 108=TelemetryNotSent

@@ -30,9 +30,6 @@ internal delegate Task<DeadLetterReceipt?> DeadLetterForward(string node, DeadLe
 /// </summary>
 internal sealed class DeadLetterService : IDisposable
 {
-    // The number of dead letters that are read and sent together. The next chunk follows when this one has committed and the outbox has room.
-    private const int ChunkSize = 100;
-
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -87,6 +84,10 @@ internal sealed class DeadLetterService : IDisposable
         }
     }
 
+    // The number of dead letters that are read and sent together. The next chunk follows when this one has committed and the outbox has room. The
+    // dead letter of a handler holds a whole batch, so fewer of them are read at once.
+    private int ChunkSize => settings.Value.Pipeline.Handlers.Any() ? 10 : 100;
+
     public void Dispose() => ordering.Dispose();
 
     /// <summary>The execution of one replay or discard request.</summary>
@@ -108,7 +109,7 @@ internal sealed class DeadLetterService : IDisposable
                     continue;
                 }
 
-                foreach (var some in shard.Chunk(ChunkSize))
+                foreach (var some in shard.Chunk(desk.ChunkSize))
                 {
                     if (await EpochAsync(shard.Key).ConfigureAwait(false) is not { } epoch)
                     {
@@ -140,7 +141,8 @@ internal sealed class DeadLetterService : IDisposable
                     // The epoch first: what is read after it was seen is what this owner would know.
                     var epoch = await EpochAsync(shard).ConfigureAwait(false);
                     var left = order.Limit - done.Count;
-                    var found = await desk.store.ReadDeadLettersAsync(shard, filter, above, left > 0 ? Math.Min(left, ChunkSize) : ChunkSize, cancellation)
+                    var size = left > 0 ? Math.Min(left, desk.ChunkSize) : desk.ChunkSize;
+                    var found = await desk.store.ReadDeadLettersAsync(shard, filter, above, size, cancellation)
                         .ConfigureAwait(false);
                     if (found.Count == 0) break;
                     above = found[^1].Id.Number;

@@ -107,6 +107,9 @@ internal sealed class NodeObserver : IDisposable
                 case CallEnded ended:
                     OnCallEnded(ended, nowMs);
                     break;
+                case HandlerCallEnded ended:
+                    OnHandlerCallEnded(ended, nowMs);
+                    break;
                 case ForecastScored scored:
                     Metrics.Forecasts.Add(scored.Module, scored.Scores);
                     break;
@@ -209,7 +212,8 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>An input goes to its module; a repeated attempt has the same input.</summary>
     public void CallBegins(ModuleCall call)
     {
-        if (call.Id.Attempt > 1) return;
+        // The input of a batch handler has no topics, so it would distort the data quality metrics.
+        if (call.Id.Attempt > 1 || call.Module.HandlerOf is not null) return;
         var quality = call.Input.Quality;
         Metrics.InputAssembled(call.Module.Name, quality);
         if (!dependencies.TryGetValue(call.Module.Name, out var needed)) return;
@@ -402,6 +406,23 @@ internal sealed class NodeObserver : IDisposable
         var again = ended.IsFinal ? "" : " (retrying)";
         AddProblem(ended.Outcome == CallOutcomeKind.Timeout ? "call-timeout" : StationIssue.Call, ended.Station, $"{ended.Module}: {ended.Reason}{again}");
         logger.CallFailed(ended.Module, ended.Station, ended.Reason, again);
+    }
+
+    private void OnHandlerCallEnded(HandlerCallEnded ended, long nowMs)
+    {
+        var waitedMs = Math.Max(0, nowMs - ended.InputMs);
+        if (ended.IsFinal) Metrics.InputProcessed(ended.Handler, waitedMs / 1000.0, ended.Outcome);
+        LastHour.CallEnded(nowMs, ended.Outcome, ended.IsFinal, waitedMs);
+        if (ended.Outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing)
+        {
+            logger.HandlerFinished(ended.Handler, ended.BatchId, ended.Revision, ended.Outcome == CallOutcomeKind.Result ? "an upload" : "no upload");
+            return;
+        }
+
+        var again = ended.IsFinal ? "" : " (retrying)";
+        AddProblem(ended.Outcome == CallOutcomeKind.Timeout ? "call-timeout" : StationIssue.Call, "",
+            $"{ended.Handler}, batch {ended.BatchId}: {ended.Reason}{again}");
+        logger.HandlerFailed(ended.Handler, ended.BatchId, ended.Revision, ended.Reason, again);
     }
 
     private void AddProblem(string kind, string station, string text) => Problems.Add(new Problem(time.GetUtcNow(), kind, station, text));

@@ -250,8 +250,9 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         stuck.GroupBy(call => call.Module).Select(calls =>
     {
         var (module, station, seconds) = calls.MaxBy(call => call.Seconds);
-        return calls.Count() == 1 ? $"A call of module {module} for station {station} has not returned for {seconds:0} s."
-            : $"{calls.Count()} calls of module {module} have not returned. The oldest, for station {station}, has been running for {seconds:0} s.";
+        var subject = $"{(module.EndsWith(".handler", StringComparison.Ordinal) ? "batch" : "station")} {station}";
+        return calls.Count() == 1 ? $"A call of module {module} for {subject} has not returned for {seconds:0} s."
+            : $"{calls.Count()} calls of module {module} have not returned. The oldest, for {subject}, has been running for {seconds:0} s.";
     });
 
     // The newest stand first.

@@ -16,16 +16,38 @@ internal static class WorkViews
     private const int MaxFailing = 100;
 
     /// <summary>
-    /// Batches that are not over, the oldest first; then those that have answers but no manifest yet; then those that are
-    /// over and kept for late answers, the newest first.
+    /// Returns the pending handler calls and the open batches, each oldest first. Then come the batches that have outcomes but no manifest yet, and
+    /// the finished batches that are retained for late outcomes, newest first.
     /// </summary>
-    public static JsonArray Batches(NodeCore core, int limit) => new(
-    [
-        .. core.Running.SelectMany(shard => shard.Batches.Batches.Values.Select(batch => (Shard: shard, Batch: batch)))
+    public static JsonArray Batches(NodeCore core, int limit) => new([.. HandlerCalls(core).Concat(BatchLines(core)).Take(limit)]);
+
+    private static IEnumerable<JsonNode> HandlerCalls(NodeCore core) =>
+        from shard in core.Running
+        from queue in shard.Handlers.Queues
+        from call in queue.Calls
+        orderby call.State.CreatedMs
+        select (JsonNode)new JsonObject
+        {
+            ["batch_id"] = call.BatchId,
+            ["module"] = queue.Name,
+            ["shard"] = shard.Id.Value,
+            ["open"] = true,
+            ["expected"] = call.State.ExpectedCount,
+            ["answered"] = call.State.ReportedCount,
+            ["opened"] = call.State.CreatedMs,
+            ["deadline"] = null,
+            ["ended"] = null,
+            ["retained_until"] = null,
+            ["revision"] = call.State.Revision,
+            ["waits_for"] = new JsonArray(),
+            ["handler"] = queue.StateOf(call),
+        };
+
+    private static IEnumerable<JsonNode> BatchLines(NodeCore core) =>
+        core.Running.SelectMany(shard => shard.Batches.Batches.Values.Select(batch => (Shard: shard, Batch: batch)))
             .OrderBy(found => found.Batch.IsOpen ? found.Batch.OpenedMs : long.MaxValue).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal)
             .Concat(core.Running.SelectMany(shard => shard.Batches.Finished.Values.Select(batch => (Shard: shard, Batch: batch)))
                 .OrderByDescending(found => found.Batch.EndedMs).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal))
-            .Take(limit)
             .Select(found => (JsonNode)new JsonObject
             {
                 ["batch_id"] = found.Batch.Key.BatchId,
@@ -40,12 +62,13 @@ internal static class WorkViews
                 ["retained_until"] = found.Batch is { IsFinished: true, HasAllOutcomes: true } ? found.Batch.RetainedUntilMs : null,
                 ["revision"] = found.Batch.Revision,
                 ["waits_for"] = new JsonArray([.. found.Batch.Expected.Where(member => member.IsAwaited).Take(10).Select(member => (JsonNode)member.Station)]),
-            }),
-    ]);
+            });
 
-    /// <summary>Batches that are not over, by module; on the loop's thread.</summary>
+    /// <summary>Counts the open batches by module, and the pending calls by handler. Runs on the loop's thread.</summary>
     public static Dictionary<string, int> OpenBatches(NodeCore core) =>
-        core.Running.SelectMany(shard => shard.Batches.Batches.Keys).CountBy(key => key.Module).ToDictionary(StringComparer.Ordinal);
+        core.Running.SelectMany(shard => shard.Batches.Batches.Keys).Select(key => key.Module)
+            .Concat(core.Running.SelectMany(shard => shard.Handlers.Queues).SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
+            .CountBy(name => name).ToDictionary(StringComparer.Ordinal);
 
     /// <summary>Returns the forecast scores of each shard, by module. Runs on the loop's thread.</summary>
     public static ILookup<string, VersionScores> Scores(NodeCore core) =>
@@ -97,7 +120,13 @@ internal static class WorkViews
                 })]),
             };
             if (module.Forecast is { } forecast) shown["scores"] = ScoreJson.Of(forecast.Of, VersionScores.Merge(scores[module.Name]));
-            if (module.Handler is { } handler) shown["handler"] = HandlerView.Of(node, handler, load?.GetValueOrDefault(handler.Name) ?? default);
+            if (module.Handler is { } handler)
+            {
+                // A shard passes the calls of a handler to the pool one at a time, and keeps the others.
+                var (busy, queued) = load?.GetValueOrDefault(handler.Name) ?? default;
+                shown["handler"] = HandlerView.Of(node, handler, (busy, Math.Max(queued, openBatches.GetValueOrDefault(handler.Name) - busy)));
+            }
+
             if (Problem(node, module) is { } problem) shown["problem"] = problem;
             return (JsonNode)shown;
         })]);

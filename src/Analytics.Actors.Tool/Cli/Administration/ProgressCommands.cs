@@ -59,7 +59,8 @@ internal sealed class ProgressCommands(CliContext desk)
                 return found is null
                     ? null
                     : new JsonArray(
-                        [.. found.Where(batch => (parse.GetValue(module) is not { } name || Text(batch!["module"]) == name)
+                        [.. found.Where(batch => (parse.GetValue(module) is not { } name || Text(batch!["module"]) == name
+                                || Text(batch["module"]) == $"{name}.handler")
                             && (!parse.GetValue(open) || batch!["ended"] is null))
                     .Take(most).Select(batch => batch!.DeepClone())]);
             }, batches => ((JsonArray)batches).Count == 0 ? "No batches." : Render(
@@ -67,7 +68,7 @@ internal sealed class ProgressCommands(CliContext desk)
                 ((JsonArray)batches).Select(batch => (IReadOnlyList<string>)
                 [
                     Text(batch!["batch_id"]), Text(batch["module"]), Text(batch["node"]), Text(batch["shard"]),
-                    batch["ended"] is not null ? "closed" : IsTrue(batch["open"]) ? "open" : "not announced",
+                    batch["handler"] is { } state ? Text(state) : batch["ended"] is not null ? "closed" : IsTrue(batch["open"]) ? "open" : "not announced",
                     Text(batch["answered"]), Text(batch["expected"]), Ago(batch["opened"], look.Now),
                     Until(batch["deadline"], look.Now),
                     Text(batch["revision"]), string.Join(' ', batch["waits_for"]!.AsArray().Select(Text)),

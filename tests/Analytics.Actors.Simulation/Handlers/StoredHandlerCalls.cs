@@ -1,0 +1,36 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Handlers;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Protocol;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>The committed rows of pending handler calls. Their keys are unique across shards, so resharding does not affect this copy.</summary>
+internal sealed class StoredHandlerCalls
+{
+    private readonly Dictionary<string, HandlerCallState> calls = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HandlerAttemptsState> attempts = new(StringComparer.Ordinal);
+
+    public void Clear()
+    {
+        calls.Clear();
+        attempts.Clear();
+    }
+
+    public void Apply(ShardCheckpoint checkpoint)
+    {
+        foreach (var row in checkpoint.Entities.Where(row => row.Kind == EntityKind.HandlerCall))
+        {
+            var (key, isAttempts) = HandlerRows.CallOf(row.Key);
+            if (row.State is null) _ = isAttempts ? attempts.Remove(key) : calls.Remove(key);
+            else if (isAttempts) attempts[key] = HandlerAttemptsState.Parser.ParseFrom(row.State);
+            else calls[key] = HandlerCallState.Parser.ParseFrom(row.State);
+        }
+    }
+
+    /// <summary>Returns the stored number of failed attempts of a call; null if the store does not hold this attempt.</summary>
+    public int? FailuresOf(ModuleCall call) => attempts
+        .Where(row => row.Value.Attempts >= call.Id.Attempt && calls.GetValueOrDefault(row.Key) is { } state && state.Module == call.Module.HandlerOf
+            && state.Batch.BatchId == call.Input.Station && state.Revision == call.Input.GetElement("revision").GetInt32())
+        .Min(row => (int?)row.Value.Failures);
+}

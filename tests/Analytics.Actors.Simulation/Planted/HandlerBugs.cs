@@ -1,0 +1,64 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Handlers;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records;
+using Google.Protobuf;
+using static Analytics.Actors.Simulation.PlantedBugs;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Planted bugs that break the rules of batch handlers. They run with the batch handler workload.</summary>
+internal static class HandlerBugs
+{
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesHandlers = true }))];
+
+    private static IEnumerable<Func<PlantedBug>> Bugs =>
+    [
+        InRecovered("handler-calls-not-restored", "handlers: a pending call survives its owner",
+            recovered => recovered with { Entities = Change(recovered.Entities, EntityKind.HandlerCall, _ => null) }),
+        InCheckpoint("handler-call-not-deleted", "handlers: a batch revision has one outcome", checkpoint => checkpoint with
+        {
+            Entities = [.. checkpoint.Entities.Where(row => row is not { Kind: EntityKind.HandlerCall, State: null } || HandlerRows.CallOf(row.Key).IsAttempts)],
+        }),
+        InRows("handler-attempts-not-stored", "handlers: after a crash, an attempt is stored before it starts", EntityKind.HandlerCall,
+            row => HandlerRows.CallOf(row.Key).IsAttempts ? null : row),
+        InCalls("handler-calls-reordered", "handlers: calls end in the order of their batches and revisions", call => call.Sequence = -call.Sequence),
+        InCalls("handler-results-changed", "handlers: a restored call has the results of its batch",
+            call => call.Upload = ByteString.CopyFromUtf8(call.Upload.ToStringUtf8().Replace("\"S1\"", "\"S0\"", StringComparison.Ordinal))),
+        InCheckpoint("handler-letter-truncated", "handlers: a dead letter holds all results", checkpoint => checkpoint with
+        {
+            DeadLettersAdded =
+                [.. checkpoint.DeadLettersAdded.Select(letter => letter.Reason.Code == DeadLetter.HandlerFailed ? letter with { Bytes = letter.Bytes[..100] } : letter)],
+        }),
+        () => new("handler-calls-overlap", "handlers: a timed-out call blocks the next call until its code returns")
+        {
+            OnMessage = (process, message) => [message is CallReturned { Releases: false } returned && process.Core.Find(returned.Call.Shard) is { } shard
+                && shard.Handlers.Queues.Any(queue => queue.Calls.Any(call => call.Trigger.Id == returned.Call.Trigger))
+                    ? returned with { Releases = true }
+                    : message],
+        },
+        InHandlers("handler-not-isolated", "handlers: the last attempt after crashes runs alone", handler => handler with { Retries = handler.Retries + 2 }),
+        InHandlers("handler-bypassed", "handlers: every upload is a value that the handler returned", _ => null),
+        () => new("reshard-leaves-handler-calls", "handlers: a pending call follows its batch to another shard")
+        {
+            OnReshard = rows => new ReshardBugs.Rows(rows) { Hidden = EntityKind.HandlerCall },
+        },
+    ];
+
+    private static Func<PlantedBug> InCalls(string name, string breaks, Action<HandlerCallState> change) =>
+        InRows(name, breaks, EntityKind.HandlerCall, row => HandlerRows.CallOf(row.Key).IsAttempts ? row : row.Edit(HandlerCallState.Parser, change));
+
+    private static Func<PlantedBug> InHandlers(string name, string breaks, Func<ModuleConfiguration, ModuleConfiguration?> change) => () => new(name, breaks)
+    {
+        OnSettings = settings => settings with
+        {
+            Pipeline = settings.Pipeline with
+            {
+                Modules = settings.Pipeline.Modules.ToDictionary(
+                    module => module.Key, module => module.Value with { Handler = module.Value.Handler is { } handler ? change(handler) : null }),
+            },
+        },
+    };
+}
