@@ -28,7 +28,7 @@ internal sealed class GroupQueue
     private const double GoldenRatio = 0.618_033_988_75;
 
     private readonly LinkedList<ScheduledCall> waiting = new();
-    private readonly Queue<CallGroup> parts = new();
+    private readonly LinkedList<CallGroup> parts = new();
     private readonly List<List<ScheduledCall>> held = [];
     private readonly HashSet<string> separated = new(StringComparer.Ordinal);
     private int sizeLimit = int.MaxValue;
@@ -147,7 +147,7 @@ internal sealed class GroupQueue
             if (stations.Add(station))
             {
                 waiting.Remove(node);
-                if (separated.Contains(station)) parts.Enqueue(new CallGroup(this, [node.Value]) { IsSeparated = true });
+                if (separated.Contains(station)) parts.AddLast(new CallGroup(this, [node.Value]) { IsSeparated = true });
                 else calls.Add(node.Value);
             }
 
@@ -159,8 +159,9 @@ internal sealed class GroupQueue
 
     private CallGroup? TakePart()
     {
-        while (parts.TryDequeue(out var part))
+        while (parts.First?.Value is { } part)
         {
+            parts.RemoveFirst();
             if (part.Calls.Count > 0) return part;
             // The probe's call was dropped.
             if (part.Probe is { } probe) AddProbe(Release(probe), probe.Failures, part.Search!);
@@ -172,7 +173,7 @@ internal sealed class GroupQueue
     private void AddParts(List<ScheduledCall> calls, FailureSearch search)
     {
         if (calls.Count == 0) return;
-        foreach (var part in calls.Chunk(((calls.Count - 1) / Parts) + 1)) parts.Enqueue(new CallGroup(this, [.. part]) { Search = search });
+        foreach (var part in calls.Chunk(((calls.Count - 1) / Parts) + 1)) parts.AddLast(new CallGroup(this, [.. part]) { Search = search });
     }
 
     private void AddProbe(List<ScheduledCall> calls, int failures, FailureSearch search)
@@ -180,7 +181,8 @@ internal sealed class GroupQueue
         if (calls.Count == 0) return;
         probePosition = (probePosition + GoldenRatio) % 1;
         var index = (int)(probePosition * calls.Count);
-        parts.Enqueue(new CallGroup(this, [calls[index]]) { Search = search, Probe = new Probe(calls, failures) });
+        // The probe's outcome decides how the other parts are treated.
+        parts.AddFirst(new CallGroup(this, [calls[index]]) { Search = search, Probe = new Probe(calls, failures) });
         calls.RemoveAt(index);
         held.Add(calls);
     }

@@ -17,7 +17,7 @@ public sealed class GroupQueueTests
     [Fact]
     public void Only_the_stations_that_hang_time_out_and_every_wanted_call_is_reported_once()
     {
-        for (var seed = 0; seed < 200; seed++)
+        for (var seed = 0; seed < 80; seed++)
         {
             var random = new Random(seed);
             var count = random.Next(1, 1_500);

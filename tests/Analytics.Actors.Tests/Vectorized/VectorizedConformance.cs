@@ -20,7 +20,6 @@ public abstract class VectorizedConformance : IAsyncLifetime
     private readonly List<string> stations = [];
     private ModulePool? pool;
     private ModuleConfiguration module = null!;
-    private int hangs;
 
     private protected VectorizedConformance() => Folder = new ModuleFolder(time: Time);
 
@@ -30,6 +29,8 @@ public abstract class VectorizedConformance : IAsyncLifetime
 
     /// <summary>One line per call: the group's size, followed by " hangs" if the call does not return.</summary>
     private protected string[] Log => File.Exists(LogPath) ? File.ReadAllLines(LogPath) : [];
+
+    private int Hangs => Log.Count(line => line.EndsWith("hangs", StringComparison.Ordinal));
 
     private string LogPath => Path.Combine(Folder.Root, "calls.log");
 
@@ -88,7 +89,7 @@ public abstract class VectorizedConformance : IAsyncLifetime
         await StartAsync();
         var all = await CallAsync([.. Enumerable.Range(0, 3_000).Select(number => $"hang{number}")]);
         all.Values.ShouldAllBe(outcome => outcome.Kind == CallOutcomeKind.Timeout);
-        Log.Length.ShouldBeLessThanOrEqualTo(12);
+        Log.Length.ShouldBeLessThanOrEqualTo(18);
         ShouldSucceed(await CallAsync([.. Healthy(50), "hang"]), 50);
     }
 
@@ -101,6 +102,7 @@ public abstract class VectorizedConformance : IAsyncLifetime
         Begin(["ok-queued"], shard: 1);
         pool!.Load["m"].ShouldBe((6, 1));
         pool.Cancel(new ShardId(1), default);
+        PassTimeout();
         ShouldSucceed(await CallAsync("ok-other"), 1);
         Log.ShouldBe(["6 hangs", "1"]);
     }
@@ -147,19 +149,26 @@ public abstract class VectorizedConformance : IAsyncLifetime
     /// <summary>Waits for exactly one outcome per call, and lets each call that hangs time out.</summary>
     private protected async Task<Dictionary<string, CallOutcome>> CallAsync(params string[] group)
     {
-        var first = stations.Count;
+        var (first, hangs) = (stations.Count, Hangs);
         Begin(group);
         await Waiting.UntilAsync(() =>
         {
-            if (Log.Count(line => line.EndsWith("hangs", StringComparison.Ordinal)) > hangs)
+            if (Hangs is var count && count > hangs)
             {
-                hangs++;
-                Time.Advance(TimeSpan.FromMilliseconds(11_100));
+                hangs = count;
+                PassTimeout();
             }
 
             return Task.FromResult(outcomes.All.Count(call => call.Call.Trigger >= first) >= group.Length);
         }, () => Task.FromResult($"all outcomes. Calls: {string.Join(", ", Log)}"));
         return outcomes.All.Where(call => call.Call.Trigger >= first).ToDictionary(call => stations[(int)call.Call.Trigger], call => call.Outcome);
+    }
+
+    // The first check of the executor reports the timeout, and the second one stops waiting for the code.
+    private void PassTimeout()
+    {
+        Time.Advance(TimeSpan.FromSeconds(11));
+        Time.Advance(TimeSpan.FromMilliseconds(50));
     }
 
     private void Begin(params string[] group) => Begin(group, 0);

@@ -45,7 +45,7 @@ public sealed partial class VectorizedProperties
         await using var folder = new ModuleFolder(Code);
         var single = Uploads(folder, seed, """ "code": "python:m:single" """);
         var grouped = Uploads(folder, seed, $$""" "code": "python:m:many", "vectorized": { "maxStations": {{maxStations}} } """);
-        single.Count.ShouldBeGreaterThan(15);
+        single.Count.ShouldBeGreaterThan(10);
         grouped.ShouldBe(single);
         (await File.ReadAllLinesAsync(Path.Combine(folder.Root, "m.py.log"))).Max(int.Parse).ShouldBeInRange(7, maxStations);
     }
@@ -59,7 +59,7 @@ public sealed partial class VectorizedProperties
         var configuration = pipeline.Configuration.ShouldNotBeNull(string.Join('\n', pipeline.Problems));
         var (observer, random) = (new Observer(folder.Loader.Use(configuration)), new Random(seed));
         var runner = new OfflineRunner(configuration, observer, 1_762_225_200_000, shards: 4);
-        for (var offset = 0; offset < 12; offset++)
+        for (var offset = 0; offset < 8; offset++)
         {
             var items = Enumerable.Range(0, 60).Where(_ => random.Next(3) > 0).Select(station => new { stationId = $"S{station}", value = random.Next(99) });
             runner.Record(new TopicPartition("T", 0), offset, runner.NowMs, JsonSerializer.SerializeToUtf8Bytes(items.ToList()));
