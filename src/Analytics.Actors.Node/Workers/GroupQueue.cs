@@ -15,7 +15,7 @@ internal sealed class GroupQueue
     private const int Parts = 10;
     private const int Probes = 5;
 
-    // This many costly failures in a row are unlikely to be caused by a few stations, so even small groups are probed.
+    // This many costly failures in a row are unlikely to be caused by a few stations, so even small groups are probed. Twice as many end a search.
     private const int LongStreak = 20;
 
     // Limits the single calls that follow an outage in which every station has failed.
@@ -129,6 +129,15 @@ internal sealed class GroupQueue
             IsModuleFailing = true;
             separated.Clear();
             var shared = outcome with { Reason = $"{outcome.Reason} (the module failed for this station's group and for every station that was tried alone)" };
+            if (streak >= 2 * LongStreak)
+            {
+                foreach (var part in parts.Where(part => part.Search == group.Search && part.Probe is null))
+                {
+                    rest.AddRange(part.Calls);
+                    part.Calls.Clear();
+                }
+            }
+
             foreach (var call in rest) call.End(shared, TimeSpan.Zero);
         }
     }

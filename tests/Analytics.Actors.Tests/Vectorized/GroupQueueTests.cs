@@ -61,7 +61,7 @@ public sealed class GroupQueueTests
         Add(1_000);
         Drain(_ => ++calls == 2 ? 1 : 5_000);
         reports.Count.ShouldBe(1_000);
-        timeouts.ShouldBeLessThan(250);
+        timeouts.ShouldBeLessThan(50);
     }
 
     [Fact]

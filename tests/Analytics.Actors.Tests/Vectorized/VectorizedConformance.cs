@@ -164,10 +164,11 @@ public abstract class VectorizedConformance : IAsyncLifetime
         return outcomes.All.Where(call => call.Call.Trigger >= first).ToDictionary(call => stations[(int)call.Call.Trigger], call => call.Outcome);
     }
 
-    // The first check of the executor reports the timeout, and the second one stops waiting for the code.
+    // The first check of the executor reports the timeout. The next ones stop waiting for the code and free its thread.
     private void PassTimeout()
     {
         Time.Advance(TimeSpan.FromSeconds(11));
+        Time.Advance(TimeSpan.FromMilliseconds(50));
         Time.Advance(TimeSpan.FromMilliseconds(50));
     }
 
