@@ -12,7 +12,7 @@ namespace Analytics.Actors.Core.Handlers;
 /// </summary>
 internal sealed class HandlerCall
 {
-    private static readonly string[] Fields = ["batch_id", "module", "results", "failed", "missing", "expected_count", "revision"];
+    private static readonly string[] Fields = ["batch_id", "module", "results", "failed", "missing", "expected_count", "revision", "version"];
 
     private static readonly DataQuality NoTopics = new()
     {

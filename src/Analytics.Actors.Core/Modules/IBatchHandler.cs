@@ -5,7 +5,7 @@ namespace Analytics.Actors.Core.Modules;
 /// <summary>
 /// A batch handler: turns the results of a module's batch into the value of its upload. Select it with <c>batch.handler</c> in the pipeline file.
 /// </summary>
-/// <remarks>Calls for different batches run concurrently, so implementations must be thread-safe. Calls are at-least-once, so side effects must be
+/// <remarks>Calls of different shards run concurrently, so implementations must be thread-safe. Calls are at-least-once, so side effects must be
 /// idempotent. <see cref="BatchResults.BatchId"/> and <see cref="BatchResults.Revision"/> together identify a call of a module's handler.</remarks>
 public interface IBatchHandler
 {
@@ -56,4 +56,7 @@ public sealed class BatchResults
 
     /// <summary>1 for the first call of a batch. Late outcomes cause further calls with higher revisions.</summary>
     public int Revision { get; init; } = 1;
+
+    /// <summary>The module's version, as the standard upload reports it. Null if it is unknown.</summary>
+    public string? Version { get; init; }
 }

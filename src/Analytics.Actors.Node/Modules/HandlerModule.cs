@@ -23,6 +23,7 @@ internal sealed class HandlerModule(IBatchHandler handler) : IModule
         Missing = Texts(input.GetElement("missing")),
         ExpectedCount = input.GetElement("expected_count").GetInt32(),
         Revision = input.GetElement("revision").GetInt32(),
+        Version = input.GetElement("version").GetString(),
     };
 
     public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) => handler.HandleAsync(Read(input), cancellation);

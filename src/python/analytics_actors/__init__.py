@@ -36,8 +36,8 @@ __version__ = "0.1.0"
 State = Annotated[Dict[str, Any], "analytics_actors.State"]
 
 #: One element of the ``results`` of a batch handler: the dict that the module returned for a station, with the key ``station_id``.
-#: The handler can also declare ``failed: list[str]``, ``missing: list[str]``, ``revision: int``, ``expected_count: int``, ``module: str`` and ``settings``.
-#: It may be ``async``. It returns a dict or a dataclass, or None to upload nothing.
+#: The handler can also declare ``failed: list[str]``, ``missing: list[str]``, ``revision: int``, ``expected_count: int``, ``module: str``,
+#: ``version: str | None`` and ``settings``. It may be ``async``. It returns a dict or a dataclass, or None to upload nothing.
 StationResult = Dict[str, Any]
 
 _traceparent: "ContextVar[Optional[str]]" = ContextVar("traceparent", default=None)

@@ -10,7 +10,7 @@ from .protocol import read_input
 from .settings import build
 
 #: The fields of a handler call that the function receives only if it has a parameter of that name.
-OPTIONAL_FIELDS = ("failed", "missing", "revision", "expected_count", "module")
+OPTIONAL_FIELDS = ("failed", "missing", "revision", "expected_count", "module", "version")
 
 
 class SettingsReader:

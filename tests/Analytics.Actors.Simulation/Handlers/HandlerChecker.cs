@@ -36,7 +36,7 @@ internal sealed class HandlerChecker(Cluster cluster)
     private static string ValueFor(HandlerCallQueued call)
     {
         var upload = JsonElement.Parse(call.Upload.Span);
-        var input = ((string[])["batch_id", "expected_count", "failed", "missing", "module", "results", "revision"])
+        var input = ((string[])["batch_id", "expected_count", "failed", "missing", "module", "results", "revision", "version"])
             .Select(name => $"{name}={(upload.TryGetProperty(name, out var value) ? value : upload.GetProperty("stations")).GetRawText()}");
         return JsonSerializer.Serialize(new Dictionary<string, string> { [$"{call.Module}.handler_saw"] = string.Join(";", input) });
     }

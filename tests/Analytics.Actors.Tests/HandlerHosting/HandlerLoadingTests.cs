@@ -27,7 +27,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [Theory]
     [InlineData("def handler(batch, results_list): return {batch: results_list}", """{"T:0:7":[{"kw":2,"station_id":"S1"}]}""")]
     [InlineData("async def handler(b, r, revision, *, missing, failed=None): return {'all': [revision, missing, failed]}", """{"all":[2,["S3"],["S2"]]}""")]
-    [InlineData("def handler(b, r, **more): return more", """{"failed":["S2"],"missing":["S3"],"revision":2,"expected_count":3,"module":"m"}""")]
+    [InlineData("def handler(b, r, **more): return more", """{"failed":["S2"],"missing":["S3"],"revision":2,"expected_count":3,"module":"m","version":"v"}""")]
     [InlineData("def handler(failed, missing, other=5): return {'all': [failed, len(missing), other]}", """{"all":["T:0:7",1,5]}""")]
     [InlineData("import dataclasses\n@dataclasses.dataclass\nclass Sum:\n    kw: float\ndef handler(b, r): return Sum(float('nan'))", """{"kw":null}""")]
     [InlineData("def handler(b, r): pass", "")]

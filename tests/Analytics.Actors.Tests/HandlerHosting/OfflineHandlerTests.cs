@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Tests.CommandLines;
+using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tests.Workers;
 using Analytics.Actors.Tool.Demo.Verification;
 
@@ -62,6 +63,23 @@ public sealed class OfflineHandlerTests : IAsyncLifetime
         run = await PipelineRun.OfAsync(PipelineFile, Records, [], [new UserHandler(new UserHandler.Options())]);
         run.UploadsOf("m").Select(upload => upload.GetProperty("total").GetInt32()).ShouldBe([5, 0]);
         run.HandlerCallsOf("m").Select(batch => batch.BatchId).ShouldBe(["T:0:0", "T:0:1"]);
+    }
+
+    [Fact]
+    public async Task A_built_in_module_can_have_a_Python_handler_with_settings()
+    {
+        var pipeline = PipelineFiles.DefaultJson();
+        var module = pipeline["modules"]!["load_prediction"]!.DeepClone();
+        (module["batch"], module["settings"]) = (JsonNode.Parse("""{"handler": "python:h:handler"}"""), JsonNode.Parse("""{"site": "berlin"}"""));
+        pipeline["modules"] = new JsonObject { ["load_prediction"] = module };
+        folder.Write("pipeline.json", pipeline.ToJsonString())
+            .Write("modules/h.py", "def handler(b, results, settings):\n    return {settings['site']: len(results[0]['loadForecast'])}\n");
+        const string Record = """
+            {"topic": "SCHEDULE-STATION-REALTIME-DATA", "timestamp": 1762225200000, "value": {"realTimeData": [{"stationId": "S1",
+            "sendTime": "2025-11-04 11:00:00", "gunPower": {"gunNo": ["1"], "outputPowerPerGunAvg": [10], "outputPowerPerGunMax": [30]}}]}}
+            """;
+        var run = await PipelineRun.OfAsync(PipelineFile, Record.ReplaceLineEndings(" "));
+        run.UploadsOf("load_prediction").ShouldHaveSingleItem().GetRawText().ShouldBe("""{"berlin":24}""");
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public class HandlerCallTests
         var record = node.Logs(Output).ShouldHaveSingleItem();
         Encoding.UTF8.GetString(record.Value).ShouldBe(
             """{"batch_id":"METERS:0:0","module":"m","results":[{"kw":7,"station_id":"D"},{"kw":7,"station_id":"A"}],"""
-            + "\"failed\":[\"B\"],\"missing\":[\"C\"],\"expected_count\":4,\"revision\":1}");
+            + "\"failed\":[\"B\"],\"missing\":[\"C\"],\"expected_count\":4,\"revision\":1,\"version\":null}");
         Encoding.UTF8.GetString(record.Key!).ShouldBe(First);
         record.Headers.Select(header => header.Value).ShouldBe(["c0decafe0123.0.0.1", First, Trace]);
         node.HandlerCalls().ShouldHaveSingleItem().Call.TraceParents.ShouldBe([Trace]);
