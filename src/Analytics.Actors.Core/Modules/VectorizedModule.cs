@@ -35,12 +35,11 @@ public abstract class VectorizedModule : IModule
     }
 }
 
-/// <summary>The return value of a <see cref="VectorizedModule"/>: a result or an exception for each station. It is thread-safe.</summary>
+/// <summary>The return value of a <see cref="VectorizedModule"/>: a result or an exception for each station. It is not thread-safe.</summary>
 public sealed class StationOutcomes
 {
     private static readonly ModuleResult Omitted = ModuleResult.NoResult("the vectorized module returned no entry for this station");
 
-    private readonly Lock gate = new();
     private readonly Dictionary<string, (ModuleResult Result, Exception? Failure)> entries = new(StringComparer.Ordinal);
 
     /// <summary>
@@ -55,31 +54,19 @@ public sealed class StationOutcomes
             return result;
         }
 
-        set
-        {
-            lock (gate) entries[station] = (value, null);
-        }
+        set => entries[station] = (value, null);
     }
 
     /// <summary>Fails this attempt for one station, as if a call for that station alone had thrown the exception.</summary>
     public void Fail(string station, Exception failure)
     {
         ArgumentNullException.ThrowIfNull(failure);
-        lock (gate) entries[station] = (default, failure);
+        entries[station] = (default, failure);
     }
 
-    internal (ModuleResult Result, Exception? Failure) Find(string station)
-    {
-        lock (gate) return entries.TryGetValue(station, out var entry) ? entry : (Omitted, null);
-    }
+    internal (ModuleResult Result, Exception? Failure) Find(string station) => entries.TryGetValue(station, out var entry) ? entry : (Omitted, null);
 
-    internal string? FindUnknown(ModuleInput[] inputs)
-    {
-        lock (gate)
-        {
-            return inputs.Count(input => entries.ContainsKey(input.Station)) == entries.Count
-                ? null
-                : entries.Keys.Except(inputs.Select(input => input.Station), StringComparer.Ordinal).FirstOrDefault();
-        }
-    }
+    internal string? FindUnknown(ModuleInput[] inputs) => inputs.Count(input => entries.ContainsKey(input.Station)) == entries.Count
+        ? null
+        : entries.Keys.Except(inputs.Select(input => input.Station), StringComparer.Ordinal).FirstOrDefault();
 }

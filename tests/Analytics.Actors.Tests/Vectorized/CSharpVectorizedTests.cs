@@ -51,7 +51,7 @@ public sealed class ScriptedModule(ScriptedModule.Settings settings) : Vectorize
         var kinds = inputs.Select(input => input.Station.TrimEnd("0123456789".ToCharArray())).ToHashSet();
         var hangs = kinds.Overlaps(["hang", "stuck"]);
         lock (settings) File.AppendAllLines(settings.Log, [hangs ? $"{inputs.Count} hangs" : $"{inputs.Count}"]);
-        if (hangs) await Task.Delay(Timeout.Infinite, kinds.Contains("stuck") ? CancellationToken.None : cancellation);
+        if (hangs) await new TaskCompletionSource().Task.WaitAsync(kinds.Contains("stuck") ? CancellationToken.None : cancellation);
         if (kinds.Contains("raise")) throw new InvalidDataException("bad data");
         if (kinds.Contains("null")) return null!;
         var outcomes = new StationOutcomes();
