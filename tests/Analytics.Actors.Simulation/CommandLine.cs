@@ -13,8 +13,9 @@ namespace Analytics.Actors.Simulation;
 internal static class CommandLine
 {
     private const string Usage =
-        "--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] [--telemetry | --forecasts | --warm | --handlers] [--all] | --torture [--seeds N] [--seed S] "
-            + "| --bugs [N] [--sample K] [--telemetry | --forecasts | --warm | --handlers] [--seeds N] [--seed S] [--nodes K]";
+        "--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] [--telemetry | --forecasts | --warm | --handlers] [--all] "
+            + "| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] [--telemetry | --forecasts | --warm | --handlers] "
+            + "[--seeds N] [--seed S] [--nodes K]";
 
     // Every so many seeds are run twice: the trace must be the same.
     private const int RepeatEvery = 50;
@@ -97,7 +98,8 @@ internal static class CommandLine
         Console.WriteLine(
             $"repeat: dotnet run -c Release --project tests/Analytics.Actors.Simulation -- --seeds 1 "
                 + $"--seed {failed.Seed}{(options.Nodes is { } nodes ? $" --nodes {nodes}" : "")}{(options.Bug is { } bug ? $" --bug {bug}" : "")}"
-                + (failed.UsesTelemetry ? " --telemetry" : failed.UsesForecasts ? " --forecasts" : failed.UsesWarm ? " --warm" : failed.UsesHandlers ? " --handlers" : ""));
+                + (failed.UsesTelemetry ? " --telemetry" : failed.UsesForecasts ? " --forecasts" : failed.UsesWarm ? " --warm"
+                    : failed.UsesHandlers ? " --handlers" : ""));
         return (int)failed.Verdict;
     }
 

@@ -14,7 +14,8 @@ namespace Analytics.Actors.Core.Handlers;
 
 /// <summary>The pending batch handler calls of one shard, with one queue per module.</summary>
 /// <remarks>Invariant: a call is stored by the checkpoint that ends its batch revision, and is deleted by the checkpoint that holds its upload or its
-/// dead letter. Each revision therefore has one final outcome, however often the handler runs.</remarks>
+/// dead letter. Each revision therefore has one final outcome, however often the handler runs. A call starts only after it is stored,
+/// so every attempt for a batch revision has the same input, and a handler can deduplicate its side effects by batch id and revision.</remarks>
 internal sealed class BatchHandlers : IBatchHandlers
 {
     private readonly PipelineConfiguration pipeline;
@@ -40,6 +41,9 @@ internal sealed class BatchHandlers : IBatchHandlers
     public int PendingCount => queues.Sum(queue => queue.Calls.Count);
 
     public bool IsDirty => rows.IsDirty;
+
+    /// <summary>See <see cref="HandlerRows.IsUrgent"/>.</summary>
+    public bool IsUrgent => rows.IsUrgent;
 
     /// <summary>The size of the results that wait for handlers.</summary>
     public long Bytes
@@ -99,14 +103,14 @@ internal sealed class BatchHandlers : IBatchHandlers
 
     /// <summary>
     /// Restores the calls that a takeover has read. Calls whose handler was removed end now, so that no later upload overtakes them. The other calls
-    /// start with <see cref="TimePassed"/>.
+    /// start with <see cref="StartDue"/>.
     /// </summary>
     public void Restore(IEnumerable<EntityState> entities, long nowMs)
     {
         foreach (var call in HandlerRows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register.NextTrigger)) Enqueue(call, nowMs);
     }
 
-    public void TimePassed(long nowMs)
+    public void StartDue(long nowMs)
     {
         foreach (var queue in queues) queue.Start(nowMs);
     }
@@ -125,27 +129,28 @@ internal sealed class BatchHandlers : IBatchHandlers
 
     public void TakeChanged(List<EntityState> entities) => rows.TakeChanged(entities);
 
+    /// <summary>Lets the calls that the checkpoint has stored start with the next <see cref="StartDue"/>.</summary>
+    public void Committed() => rows.Committed();
+
     private long Add(HandlerCallState state, long nowMs)
     {
         (state.Sequence, state.CreatedMs) = (register.NextTrigger(), nowMs);
         var call = new HandlerCall(HandlerRows.KeyOf(outputs.Shard, state.Sequence), state, state.Sequence);
         outputs.Raise(new HandlerCallQueued(outputs.Shard, state.Module, call.BatchId, state.Revision, state.Upload.Memory));
         rows.Change(call);
-        Enqueue(call, nowMs)?.Start(nowMs);
+        Enqueue(call, nowMs);
         return state.Sequence;
     }
 
-    // Returns null if the pipeline has no handler for the call, which has then ended.
-    private HandlerQueue? Enqueue(HandlerCall call, long nowMs)
+    private void Enqueue(HandlerCall call, long nowMs)
     {
         if (queuesByModule.TryGetValue(call.State.Module, out var queue))
         {
             queue.Add(call);
-            return queue;
+            return;
         }
 
         rows.Delete(call);
         outcomes.FinishWithoutHandler(call, pipeline.Modules.GetValueOrDefault(call.State.Module) is { Enabled: true } module ? module : null, nowMs);
-        return null;
     }
 }

@@ -43,6 +43,9 @@ internal sealed class HandlerCall
     public bool HasRow { get; set; }
     public bool HasAttemptsRow { get; set; }
 
+    /// <summary>True once the call's row has committed. From then on, every owner of the shard calls the handler with this input.</summary>
+    public bool IsCommitted { get; set; }
+
     /// <summary>Returns the handler's input. Its fields are slices of the upload.</summary>
     public ModuleInput ToInput()
     {

@@ -26,7 +26,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
 
     /// <summary>When the oldest call may start, in ms; null if it is running or waits for something other than time.</summary>
     public long? NextDueMs => !isRunning && !isStuck && !register.IsClosed && !register.IsHolding
-        && calls.TryPeek(out var next) && !next.Trigger.AwaitsIsolation ? next.Trigger.RetryDueMs : null;
+        && calls.TryPeek(out var next) && next is { IsCommitted: true, Trigger.AwaitsIsolation: false } ? next.Trigger.RetryDueMs : null;
 
     /// <summary>Returns the state of a pending call, for diagnostics: running, retry or queued.</summary>
     public string StateOf(HandlerCall call) => isRunning && call == calls.Peek() ? "running" : call.Trigger.RetryDueMs > 0 ? "retry" : "queued";

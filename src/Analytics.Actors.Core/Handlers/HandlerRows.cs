@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Handlers;
 
 /// <summary>
 /// Collects the rows of pending handler calls for the next checkpoint. A call's results are written once. Its attempts have a small row of their own,
-/// so that a retry does not write the results again. A call that ends before the next checkpoint writes nothing.
+/// so that a retry does not write the results again.
 /// </summary>
 internal sealed class HandlerRows(bool hasStore)
 {
@@ -15,6 +15,10 @@ internal sealed class HandlerRows(bool hasStore)
 
     private readonly HashSet<HandlerCall> changed = [];
     private readonly List<EntityState> deleted = [];
+    private readonly List<HandlerCall> committing = [];
+
+    /// <summary>True if a new call waits for the next checkpoint.</summary>
+    public bool IsUrgent { get; private set; }
 
     public bool IsDirty => changed.Count > 0 || deleted.Count > 0;
 
@@ -35,7 +39,7 @@ internal sealed class HandlerRows(bool hasStore)
             .OrderBy(row => row.State.Sequence).ThenBy(row => row.Key, StringComparer.Ordinal))
         {
             // Calls that resharding has merged may have the same sequence, so each owner numbers the calls again.
-            var call = new HandlerCall(key, state, nextTrigger()) { HasRow = true };
+            var call = new HandlerCall(key, state, nextTrigger()) { HasRow = true, IsCommitted = true };
             calls.Add(call);
             if (!states.TryGetValue(key + AttemptsSuffix, out var bytes)) continue;
             var attempts = HandlerAttemptsState.Parser.ParseFrom(bytes);
@@ -47,7 +51,8 @@ internal sealed class HandlerRows(bool hasStore)
 
     public void Change(HandlerCall call)
     {
-        if (hasStore) changed.Add(call);
+        IsUrgent |= !call.HasRow;
+        changed.Add(call);
     }
 
     public void Delete(HandlerCall call)
@@ -59,11 +64,13 @@ internal sealed class HandlerRows(bool hasStore)
 
     public void TakeChanged(List<EntityState> entities)
     {
+        IsUrgent = false;
         if (!IsDirty) return;
         entities.AddRange(deleted);
         foreach (var call in changed)
         {
-            if (!call.HasRow) entities.Add(new EntityState(EntityKind.HandlerCall, call.Key, call.State.ToByteArray()));
+            if (!call.HasRow) committing.Add(call);
+            if (!call.HasRow && hasStore) entities.Add(new EntityState(EntityKind.HandlerCall, call.Key, call.State.ToByteArray()));
             call.HasRow = true;
             call.HasAttemptsRow |= call.Trigger.Attempts > 0;
             if (!call.HasAttemptsRow) continue;
@@ -73,5 +80,12 @@ internal sealed class HandlerRows(bool hasStore)
 
         deleted.Clear();
         changed.Clear();
+    }
+
+    /// <summary>Signals that the checkpoint which took the rows has committed.</summary>
+    public void Committed()
+    {
+        foreach (var call in committing) call.IsCommitted = true;
+        committing.Clear();
     }
 }

@@ -180,9 +180,6 @@ internal static class PipelineRules
     {
         var path = ConfigurationProblems.Join(ConfigurationProblems.Join(ConfigurationProblems.Join("modules", module.Name), "batch"), "handler");
         var shown = module.Batch.HandlerCode?.ToString() ?? "true";
-        if (module.HistoryMs is not null)
-            problems.Warn(path, shown,
-                "the module's \"history\" reads the output topic, so it keeps results only if the handler returns the standard upload format");
         if (!topics.TryGetValue(module.OutputTopic, out var output)
             || output is { Scope: TopicScope.Station, Mode: not UpdateMode.Second, HasUploadFormat: true }
             || modules.Values.FirstOrDefault(other => other.Enabled && other.Topics.Contains(output.Name)) is not { } reader)

@@ -190,7 +190,7 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             DependsOn = Known(before.DependsOn, after.DependsOn)!, NotAwaited = Known(before.NotAwaited, after.NotAwaited)!,
             RequiredTopics = Known(before.RequiredTopics, after.RequiredTopics)!, TriggerTopics = Known(before.TriggerTopics, after.TriggerTopics),
             Files = Known(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations, UsesNumPy = after.UsesNumPy,
-            HistoryMs = after.HistoryMs,
+            HistoryMs = after.HistoryMs, Arrays = after.Arrays, SharesSettings = after.SharesSettings,
         };
 
         // Records compare lists as objects.

@@ -183,7 +183,7 @@ internal sealed class Shard
     public bool HasAcknowledged => !IsOutdated && Outputs.Outbox.HasAcknowledged;
 
     /// <summary>Results, calls, another shard or an operator wait for the next checkpoint.</summary>
-    public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Commands.IsUnsaved || receiver.IsAwaited;
+    public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
 
     /// <summary>
     /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining messages to
@@ -268,7 +268,7 @@ internal sealed class Shard
         stations.FireTimers(nowMs);
         logs.TimePassed(nowMs);
         Batches.TimePassed(nowMs);
-        Handlers.TimePassed(nowMs);
+        Handlers.StartDue(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
         sweptMs = nowMs;
         Outputs.DeadLetters.TimePassed(nowMs);
@@ -369,6 +369,7 @@ internal sealed class Shard
         Outputs.Outbox.Committed(taken.Checkpoint.OutboxAdded, taken.Held);
         receiver.CheckpointCommitted();
         Commands.Committed(number);
+        Handlers.Committed();
         Calls.CheckpointCommitted(stations.IsScanned);
         stations.Committed(number);
     }

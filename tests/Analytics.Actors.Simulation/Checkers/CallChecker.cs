@@ -57,6 +57,8 @@ internal sealed class CallChecker(Cluster cluster)
             report(new Finding($"{process.Name}: call {call.Id} of {call.Module.Name} for {station} begins while {running[key]} runs", station));
         // Whatever a zombie's rows have become since: nothing that it does commits.
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
+        if (call.Module.HandlerOf is not null && !handlerCalls.Contains(call))
+            report(new Finding($"{process.Name}: {call.Module.Name} is called for batch {station} before a checkpoint holds its input", station));
         if (!writeAhead.TryGetValue((call.Id.Shard, call.Id.Epoch), out var care) || (call.Id.Trigger >= care.BelowTrigger && call.Input.Span is null)) return;
         var state = rows.TryGetValue((call.Id.Shard, station), out var row) ? StationState.Parser.ParseFrom(row) : null;
         var stored = call.Module.HandlerOf is not null ? handlerCalls.FailuresOf(call)
@@ -77,7 +79,8 @@ internal sealed class CallChecker(Cluster cluster)
 
     private static string OwnerOf(ModuleCall call) => call.Module.HandlerOf is null ? call.Input.Station : "";
 
-    private int RetriesOf(ModuleCall call) => (cluster.Settings.Pipeline.Modules.GetValueOrDefault(call.Module.HandlerOf ?? call.Module.Name) ?? call.Module).Retries;
+    private int RetriesOf(ModuleCall call) =>
+        (cluster.Settings.Pipeline.Modules.GetValueOrDefault(call.Module.HandlerOf ?? call.Module.Name) ?? call.Module).Retries;
 
     // Calls of a closed shard and calls that have timed out cannot be stopped, so they do not count.
     private void RequireAlone(SimulatedProcess process, ModuleCall call, Action<Finding> report)

@@ -30,7 +30,11 @@ internal sealed class StoredHandlerCalls
 
     /// <summary>Returns the stored number of failed attempts of a call; null if the store does not hold this attempt.</summary>
     public int? FailuresOf(ModuleCall call) => attempts
-        .Where(row => row.Value.Attempts >= call.Id.Attempt && calls.GetValueOrDefault(row.Key) is { } state && state.Module == call.Module.HandlerOf
-            && state.Batch.BatchId == call.Input.Station && state.Revision == call.Input.GetElement("revision").GetInt32())
+        .Where(row => row.Value.Attempts >= call.Id.Attempt && calls.GetValueOrDefault(row.Key) is { } state && Matches(state, call))
         .Min(row => (int?)row.Value.Failures);
+
+    public bool Contains(ModuleCall call) => calls.Values.Any(state => Matches(state, call));
+
+    private static bool Matches(HandlerCallState state, ModuleCall call) =>
+        state.Module == call.Module.HandlerOf && state.Batch.BatchId == call.Input.Station && state.Revision == call.Input.GetElement("revision").GetInt32();
 }

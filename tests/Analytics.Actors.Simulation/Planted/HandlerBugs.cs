@@ -18,9 +18,11 @@ internal static class HandlerBugs
     [
         InRecovered("handler-calls-not-restored", "handlers: a pending call survives its owner",
             recovered => recovered with { Entities = Change(recovered.Entities, EntityKind.HandlerCall, _ => null) }),
+        InRows("handler-input-not-stored", "handlers: a call starts only after its input is stored", EntityKind.HandlerCall, _ => null),
         InCheckpoint("handler-call-not-deleted", "handlers: a batch revision has one outcome", checkpoint => checkpoint with
         {
-            Entities = [.. checkpoint.Entities.Where(row => row is not { Kind: EntityKind.HandlerCall, State: null } || HandlerRows.CallOf(row.Key).IsAttempts)],
+            Entities =
+                [.. checkpoint.Entities.Where(row => row is not { Kind: EntityKind.HandlerCall, State: null } || HandlerRows.CallOf(row.Key).IsAttempts)],
         }),
         InRows("handler-attempts-not-stored", "handlers: after a crash, an attempt is stored before it starts", EntityKind.HandlerCall,
             row => HandlerRows.CallOf(row.Key).IsAttempts ? null : row),
@@ -29,8 +31,8 @@ internal static class HandlerBugs
             call => call.Upload = ByteString.CopyFromUtf8(call.Upload.ToStringUtf8().Replace("\"S1\"", "\"S0\"", StringComparison.Ordinal))),
         InCheckpoint("handler-letter-truncated", "handlers: a dead letter holds all results", checkpoint => checkpoint with
         {
-            DeadLettersAdded =
-                [.. checkpoint.DeadLettersAdded.Select(letter => letter.Reason.Code == DeadLetter.HandlerFailed ? letter with { Bytes = letter.Bytes[..100] } : letter)],
+            DeadLettersAdded = [.. checkpoint.DeadLettersAdded
+                .Select(letter => letter.Reason.Code == DeadLetter.HandlerFailed ? letter with { Bytes = letter.Bytes[..100] } : letter)],
         }),
         () => new("handler-calls-overlap", "handlers: a timed-out call blocks the next call until its code returns")
         {

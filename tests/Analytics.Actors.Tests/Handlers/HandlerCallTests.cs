@@ -30,7 +30,7 @@ public class HandlerCallTests
             """{"batch_id":"METERS:0:0","module":"m","results":[{"kw":7,"station_id":"D"},{"kw":7,"station_id":"A"}],"""
             + "\"failed\":[\"B\"],\"missing\":[\"C\"],\"expected_count\":4,\"revision\":1,\"version\":null}");
         Encoding.UTF8.GetString(record.Key!).ShouldBe(First);
-        record.Headers.Select(header => header.Value).ShouldBe(["c0decafe0123.0.0.1", First, Trace]);
+        record.Headers.Select(header => header.Value).ShouldBe(["c0decafe0123.0.0.0", First, Trace]);
         node.HandlerCalls().ShouldHaveSingleItem().Call.TraceParents.ShouldBe([Trace]);
         node.HandlerRows().ShouldBeEmpty();
     }
@@ -38,7 +38,8 @@ public class HandlerCallTests
     [Fact]
     public void No_result_uploads_nothing_and_a_batch_without_results_calls_no_handler()
     {
-        var node = new CoreNode(Handled("\"retries\": 0")).Module(Handler, _ => Nothing).Module("m", call => call.Station == "bad" ? Error("no") : Result("{}"));
+        var node = new CoreNode(Handled("\"retries\": 0")).Module(Handler, _ => Nothing)
+            .Module("m", call => call.Station == "bad" ? Error("no") : Result("{}"));
         node.Produce(Meters, Values(1, "bad"));
         node.HandlerCalls().ShouldBeEmpty();
         node.Produce(Meters, Values(1, "A"));

@@ -43,10 +43,6 @@ public class HandlerPipelineTests
         string.Join('\n', read.Configuration?.Warnings ?? []).ShouldMatch(warning ?? "^$");
     }
 
-    [Fact]
-    public void History_with_a_handler_causes_a_warning() => PipelineFiles.Valid(SmallPipelines.OneModule(Handled + ", \"history\": \"1d\""))
-        .Warnings.ShouldHaveSingleItem().Rule.ShouldContain("only if the handler returns the standard upload format");
-
     private static ConfigurationPlan Plan(string before, string after) =>
         ConfigurationPlan.Of(PipelineFiles.Valid(SmallPipelines.OneModule(before)), PipelineFiles.Valid(SmallPipelines.OneModule(after)));
 }

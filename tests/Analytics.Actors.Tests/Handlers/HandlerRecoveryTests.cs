@@ -36,6 +36,22 @@ public class HandlerRecoveryTests
     }
 
     [Fact]
+    public void The_handler_is_called_only_after_its_input_is_committed()
+    {
+        var node = new CoreNode(Handled(), new CoreNodeOptions { CheckpointIntervalMs = 1_000 });
+        var rows = 0;
+        node.Module(Handler, call =>
+        {
+            rows = node.HandlerRows().Count;
+            return Echo(call);
+        });
+        node.Produce(Meters, Values(1, "A", "B"));
+        node.Advance(100);
+        rows.ShouldBeGreaterThan(0);
+        node.Uploads("m").Count.ShouldBe(1, "the call does not wait for the checkpoint interval");
+    }
+
+    [Fact]
     public void A_call_that_crashes_the_process_runs_alone_once_and_then_leaves_a_dead_letter()
     {
         var node = new CoreNode(Handled()).Hold(Handler);
@@ -142,7 +158,8 @@ public class HandlerRecoveryTests
             ExpectedCount = 1, ReportedCount = 1,
         }.ToByteArray().ShouldBe(stored);
         var call = Core.Handlers.HandlerRows.Load(
-            [new EntityState((EntityKind)5, "0.9\u001fattempts", [0x08, 2, 0x10, 1]), new EntityState((EntityKind)5, "0.9", stored)], () => 1).ShouldHaveSingleItem();
+            [new EntityState((EntityKind)5, "0.9\u001fattempts", [0x08, 2, 0x10, 1]), new EntityState((EntityKind)5, "0.9", stored)], () => 1)
+            .ShouldHaveSingleItem();
         (call.Trigger.Attempts, call.Trigger.Failures, call.ToInput().GetElement("results").GetRawText()).ShouldBe((2, 1, """[{"station_id":"A"}]"""));
 
         var node = new CoreNode(Handled()).Hold(Handler);
