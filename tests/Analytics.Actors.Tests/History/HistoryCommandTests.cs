@@ -22,7 +22,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
         {
           "timeZone": "+08:00", "stationIdCase": "upper",
           "topics": {
-            "LOAD": { "start": "earliest", "envelope": "list", "time": "t", "mode": "merge", "period": "1h", "window": 12, "fill": "zero",
+            "LOAD": { "start": "earliest", "envelope": "list", "time": "t", "mode": "merge", "period": "1h", "window": 12, "fill": "zero", "allowZeroId": true,
               "shape": { "kind": "grid", "times": "t", "rowSeries": ["kw"] } }
           },
           "modules": {
