@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Nodes;
 
@@ -25,6 +26,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // The number of outputs sampled to estimate how many partitions a commit writes to.
     private const int OutputsSampled = 200;
 
+    // With more pending calls, outcomes are still arriving, and a commit would soon be followed by another.
+    private const int DrainedCallsMax = 64;
+
     private IReadOnlyList<ShardCheckpoint>? inFlight;
 
     // Why the last commit failed. Each reason is logged once, because the store may be unavailable for hours.
@@ -34,29 +38,52 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // The minimum pause after the last commit while results are waiting, in ms.
     private long pauseMs = settings.UrgentIntervalMs;
 
+    // The end of the pause after the last large commit. Commits that only drain results may start earlier, but they do not shorten this pause.
+    private long largePauseEndMs = long.MinValue;
+
+    // False after a commit that was expected to only drain results has turned out to be large.
+    private bool mayDrain;
+
     /// <summary>When the failed commit is retried, in ms.</summary>
     public long? RetryMs { get; private set; }
 
-    /// <summary>Returns when the slot's changes are due to be committed, in ms.</summary>
-    public long? DueMs(ShardSlot slot) => inFlight is null && slot.IsDirty ? DueMsOf(slot) : null;
+    /// <summary>When the next commit is due, in ms. Null if no shard has changes or a commit is in progress.</summary>
+    public long? DueMs
+    {
+        get
+        {
+            if (inFlight is not null) return null;
+            var (hasUrgent, hasOther) = (false, false);
+            for (var index = 0; index < slots.Count; index++)
+            {
+                if (slots.GetValueAtIndex(index) is not { IsDirty: true, Shard: not null } slot) continue;
+                hasUrgent |= slot.IsUrgent;
+                hasOther |= !slot.IsUrgent;
+            }
+
+            long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
+            return DueTimes.Earlier(urgentMs, hasOther ? lastMs + settings.CheckpointIntervalMs : null);
+        }
+    }
 
     /// <summary>Shifts the timers after the clock was set back by this amount.</summary>
     public void SetBack(long ms)
     {
         lastMs -= ms;
         RetryMs -= ms;
+        if (largePauseEndMs > long.MinValue) largePauseEndMs -= ms;
     }
 
     /// <summary>Starts a commit if one is due.</summary>
     public void StartIfDue(long nowMs, List<NodeEffect> effects)
     {
         if (inFlight is not null) return;
-        var isDue = false;
+        var isDue = DueMs <= nowMs;
         for (var index = 0; index < slots.Count; index++)
         {
             var slot = slots.GetValueAtIndex(index);
             if (slot.Shard is null) continue;
-            isDue |= (slot.IsDirty && DueMsOf(slot) <= nowMs) || slot.ReleaseIsDue(nowMs);
+            isDue |= slot.ReleaseIsDue(nowMs);
         }
 
         if (!isDue) return;
@@ -97,8 +124,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         refusal = null;
         var tookMs = nowMs - lastMs;
         var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
-        var gatherMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
-        pauseMs = Math.Max(gatherMs, Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs));
+        pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
+        if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
+            (mayDrain, largePauseEndMs) = (lastMs >= largePauseEndMs, nowMs + largePauseMs);
         lastMs = nowMs;
         List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = [];
         foreach (var (checkpoint, outcome) in TakeInFlight().Zip(outcomes))
@@ -133,7 +161,20 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private ShardSlot? SlotOf(ShardCheckpoint checkpoint) =>
         slots.TryGetValue(checkpoint.Shard, out var slot) && slot.Shard?.Epoch == checkpoint.Epoch ? slot : null;
 
-    private long DueMsOf(ShardSlot slot) => lastMs + (slot.IsUrgent ? pauseMs : settings.CheckpointIntervalMs);
+    // True if no record has followed a large commit and its calls have finished. The next commit then only moves results towards their uploads. It
+    // rewrites none of the large commit's windows, and a pause would gather nothing.
+    private bool IsDraining()
+    {
+        if (!mayDrain || lastMs >= largePauseEndMs) return false;
+        var pending = 0;
+        for (var index = 0; index < slots.Count; index++)
+        {
+            if (slots.GetValueAtIndex(index).Shard is not { } shard) continue;
+            if (shard.HasUnsavedRecords || (pending += shard.Calls.PendingCount) > DrainedCallsMax) return false;
+        }
+
+        return true;
+    }
 
     private static int PartitionsOf(IReadOnlyList<ShardCheckpoint> checkpoints) =>
         checkpoints.SelectMany(checkpoint => checkpoint.OutboxAdded).Take(OutputsSampled).Select(entry => entry.Destination)

@@ -144,13 +144,8 @@ internal sealed class NodeCore
         get
         {
             Refresh();
-            var due = DueTimes.Earlier(commits.RetryMs, sources.DueMs);
-            for (var index = 0; index < slots.Count; index++)
-            {
-                var slot = slots.GetValueAtIndex(index);
-                due = DueTimes.Earlier(DueTimes.Earlier(due, slot.WakeMs), commits.DueMs(slot));
-            }
-
+            var due = DueTimes.Earlier(DueTimes.Earlier(commits.RetryMs, commits.DueMs), sources.DueMs);
+            for (var index = 0; index < slots.Count; index++) due = DueTimes.Earlier(due, slots.GetValueAtIndex(index).WakeMs);
             return due;
         }
     }

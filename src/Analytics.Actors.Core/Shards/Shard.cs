@@ -182,6 +182,9 @@ internal sealed class Shard
     /// </summary>
     public bool HasAcknowledged => !IsOutdated && Outputs.Outbox.HasAcknowledged;
 
+    /// <summary>True if the shard has consumed records since its last checkpoint.</summary>
+    public bool HasUnsavedRecords => logs.IsDirty;
+
     /// <summary>Results, calls, another shard or an operator wait for the next checkpoint.</summary>
     public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
 

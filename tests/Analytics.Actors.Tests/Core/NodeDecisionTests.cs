@@ -412,6 +412,24 @@ public class NodeDecisionTests
     }
 
     [Fact]
+    public void Results_do_not_wait_after_a_large_commit_unless_new_records_have_arrived()
+    {
+        Run(Zero);
+        var large = $$"""[{"stationId":"S0","value":"{{new string('x', 300_000)}}"}]""";
+        Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(large))));
+        var endMs = Now + 1_030;
+        Handle(new CommitFinished(Store(Commit(Now + 1_000).Checkpoints)), endMs);
+
+        Answer("{}", endMs);
+        Handle(new CommitFinished(Store(Take<Commit>().ShouldHaveSingleItem().Checkpoints)), endMs + 1);
+
+        Read(Zero, 1, endMs + 1);
+        Answer("{}", endMs + 1);
+        Take<Commit>().ShouldBeEmpty();
+        core.NextDueMs.ShouldBe(endMs + 100, "the early commit must not shorten the pause for new records");
+    }
+
+    [Fact]
     public void So_they_do_after_one_that_let_outputs_go_to_many_partitions()
     {
         Run(Zero);

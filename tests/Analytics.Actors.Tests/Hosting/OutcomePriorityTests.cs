@@ -52,6 +52,22 @@ public class OutcomePriorityTests
         turns.WaitFor(Long, nowMs).ShouldBeNull();
     }
 
+    [Fact]
+    public void A_burst_resumes_once_when_its_first_outcomes_arrive_late()
+    {
+        turns.TurnEnded(isForAnswers: false, isEmpty: false, Few, 0);
+        turns.TurnEnded(isForAnswers: true, isEmpty: true, Few, 2);
+        turns.IsInBurst.ShouldBeFalse();
+
+        turns.TurnEnded(isForAnswers: false, isEmpty: false, 950, 60);
+        turns.TurnEnded(isForAnswers: true, isEmpty: false, 500, 61);
+        turns.IsInBurst.ShouldBeTrue();
+
+        turns.TurnEnded(isForAnswers: true, isEmpty: true, 500, 63);
+        turns.TurnEnded(isForAnswers: false, isEmpty: false, 400, 70);
+        turns.IsInBurst.ShouldBeFalse();
+    }
+
     private void OweLittleByLittle(int calls)
     {
         for (var owed = 1; owed <= calls; owed++) turns.TurnEnded(isForAnswers: false, isEmpty: false, owed, 0);

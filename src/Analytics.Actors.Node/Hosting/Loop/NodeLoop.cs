@@ -188,7 +188,8 @@ internal sealed class NodeLoop : IShardOwner
                     mailbox.Queue.Done(bytes);
                     Volatile.Write(ref turns, turns + 1);
                     // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
-                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !answersFirst.IsInBurst);
+                    // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
+                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !answersFirst.IsInBurst && item is not CallReturned);
                 }
 
                 if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);

@@ -22,6 +22,9 @@ internal sealed class OutcomePriority
     private long? recordsMs;
     private int pending;
 
+    // True while no call of the last burst has returned. The outcomes of a vectorized call arrive late, but then all at once.
+    private bool isUnanswered;
+
     /// <summary>
     /// Whether records have just triggered many calls whose outcomes are arriving quickly. The next checkpoint waits for these outcomes. Otherwise it
     /// would write every call with its input, and the following checkpoint would delete them again.
@@ -42,7 +45,10 @@ internal sealed class OutcomePriority
     /// <param name="nowOwed">The number of pending calls after the iteration.</param>
     public void TurnEnded(bool isForAnswers, bool isEmpty, int nowOwed, long nowMs)
     {
-        if (!isForAnswers) (recordsMs, DataBytes, IsInBurst) = (nowMs, Mailbox<object>.DataBytesPerTake, nowOwed - pending >= BurstCalls);
+        var starts = !isForAnswers && nowOwed - pending >= BurstCalls;
+        var resumes = isUnanswered && !IsInBurst && nowOwed < pending && nowOwed > FewCalls;
+        isUnanswered = starts || (isUnanswered && nowOwed >= pending);
+        if (!isForAnswers || resumes) (recordsMs, DataBytes, IsInBurst) = (nowMs, Mailbox<object>.DataBytesPerTake, starts || resumes);
         else if (IsInBurst) IsInBurst = !isEmpty && nowOwed > FewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
         else if (isEmpty) (recordsMs, DataBytes) = (null, 4 * Mailbox<object>.DataBytesPerTake);
         pending = nowOwed;
