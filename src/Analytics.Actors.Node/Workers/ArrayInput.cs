@@ -82,7 +82,10 @@ internal sealed class ArrayInput : IDisposable
     private void WriteTo(IBufferWriter<byte> to)
     {
         var layoutEnd = EntryBytes + layout.Written.Length;
-        WriteEntry((byte)'A', layoutEnd, checked(layoutEnd + elements.Written.Length), to);
+        var bufferEnd = checked(layoutEnd + elements.Written.Length);
+        // A destination that grows in steps would end up with twice the size.
+        to.GetSpan(checked(bufferEnd + Pickle.StartWithBuffers.Length + pickle.Written.Length + Pickle.End.Length));
+        WriteEntry((byte)'A', layoutEnd, bufferEnd, to);
         to.Write(layout.Written);
         to.Write(elements.Written);
         to.Write(Pickle.StartWithBuffers);

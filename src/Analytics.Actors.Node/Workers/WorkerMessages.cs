@@ -146,7 +146,9 @@ internal static class WorkerMessages
             payload = payload[(sizeof(int) + length)..];
         }
 
-        return new WorkerMessage((WorkerReply)(kind & ~HasState), 0, payload.ToArray()) { State = state };
+        var reply = (WorkerReply)(kind & ~HasState);
+        var content = reply == WorkerReply.Result && ArrayResult.HasArrays(payload) ? ArrayResult.ToJson(payload) : payload.ToArray();
+        return content is null ? null : new WorkerMessage(reply, 0, content) { State = state };
     }
 
     private static WorkerMessage Decode(ReadOnlySpan<byte> message) => (Decode(message[0], message[ReplyHeaderBytes..]) ?? throw Invalid()) with

@@ -7,8 +7,9 @@ import pickle
 import struct
 from typing import Any, NamedTuple, Tuple
 
+from .array_results import encode_with_arrays
 from .arrays import MARKER, read_arrays
-from .results import to_reply
+from .results import to_json, to_reply
 from .state import WithState
 
 # From the node.
@@ -43,6 +44,8 @@ def read_input(payload: bytes) -> Any:
 
 def encode_reply(returned: Any) -> Tuple[int, bytes]:
     """Return the message type and the payload for the return value of a call."""
+    if type(returned) is dict:
+        return RESULT, encode_with_arrays(returned) or to_json(returned) or b""
     if type(returned) is WithState:
         kind, payload = encode_reply(returned.returned)
         return kind | HAS_STATE, STATE_LENGTH.pack(len(returned.state)) + returned.state + payload

@@ -110,6 +110,49 @@ public sealed class NumPyModuleTests
     }
 
     [NumPyFact]
+    public async Task The_node_formats_returned_arrays_as_Python_would()
+    {
+        await using var folder = new ModuleFolder("""
+            import numpy as np
+            from analytics_actors.results import to_json
+            def f(station_id, module_input, state):
+                random = np.random.default_rng(43)
+                any_bits = random.integers(0, 2**64, 5000, "uint64").view(float)
+                short = np.concatenate([(random.normal(size=200) * 10.0**size).round(places) for size in range(-6, 13) for places in range(9)])
+                result = {
+                    "any": any_bits[~((abs(any_bits) >= 1e15) & (abs(any_bits) < 1e17))], "text": station_id, "short": short.reshape(-1, 4).T,
+                    "edges": np.array([0, -0.0, 1e-4, 1e-5, 1e9, 1e22, np.nan, -np.inf]), "swapped": np.ones(2, ">f8"), "empty": np.ones((2, 0)),
+                }
+                state["json"] = len(to_json(result))
+                return {"json": to_json(result).decode()} if station_id.startswith("expected") else {**result, "text": "expected" + station_id}
+            """, python: NumPy.Python);
+
+        foreach (var text in (string[])["", "\"\0array"])
+        {
+            var expected = System.Text.Json.JsonElement.Parse((await folder.CallAsync("expected" + text)).Json.Span).GetProperty("json").GetString();
+            var result = await folder.CallAsync(text);
+            Text(result.Json).Split(',').Zip(expected!.Split(',')).Where(pair => pair.First != pair.Second).Take(5).ShouldBeEmpty();
+            result.Json.Length.ShouldBe(expected.Length);
+            result.State.IsEmpty.ShouldBeFalse();
+        }
+    }
+
+    [Fact]
+    public void A_damaged_result_with_arrays_is_refused_without_an_exception()
+    {
+        byte[] valid = [(byte)'A', 5, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, .. "{\"a\":"u8, .. BitConverter.GetBytes(1.5), 1, .. new byte[11], (byte)'}'];
+        Text(Node.Workers.ArrayResult.ToJson(valid)).ShouldBe("""{"a":[1.5]}""");
+        for (var length = 1; length < valid.Length; length++) Node.Workers.ArrayResult.ToJson(valid.AsSpan(0, length)).ShouldBeNull();
+        var random = TestSeed.Random(43);
+        for (var round = 0; round < 5_000; round++)
+        {
+            byte[] damaged = [.. valid];
+            damaged[random.Next(1, damaged.Length)] = (byte)random.Next(256);
+            (Node.Workers.ArrayResult.ToJson(damaged)?.Length ?? 0).ShouldBeLessThan(100);
+        }
+    }
+
+    [NumPyFact]
     public async Task Hourly_gives_the_same_values_for_arrays_and_lists()
     {
         var compared = await NumPy.RunAsync("""
