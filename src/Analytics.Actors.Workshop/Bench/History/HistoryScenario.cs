@@ -15,7 +15,7 @@ namespace Analytics.Actors.Workshop.Bench.History;
 /// </summary>
 internal sealed class HistoryScenario : IBenchScenario
 {
-    private const int DefaultResults = 30_000, DefaultStations = 1_000, StationsPerUpload = 1_000, Partitions = 8, Hours = (90 * 24) - 1, Queries = 9;
+    private const int DefaultResults = 30_000, DefaultStations = 1_000, StationsPerUpload = 1_000, Partitions = 64, Hours = (90 * 24) - 1, Queries = 9;
     private const double SqliteGoal = 1_000, PostgreSqlGoal = 5_000, QueryGoalMs = 200;
     private const long HourMs = 3_600_000;
     private const string QueriedStation = "queried";
