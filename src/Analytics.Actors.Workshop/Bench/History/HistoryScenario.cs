@@ -50,7 +50,8 @@ internal sealed class HistoryScenario : IBenchScenario
                 var one = await RunAsync(node, broker, pipeline, database, ((long)stations * rounds) + Hours, cancellation).ConfigureAwait(false);
                 progress.Report(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{Runs.Label(run, options)}, {name}: {one.PerSecond:#,0} results/s, {one.Microseconds:0} us of CPU time each, query {one.QueryMs:0.0} ms"));
+                    $"{Runs.Label(run, options)}, {name}: {one.PerSecond:#,0} results/s, {one.Microseconds:0} us of CPU time each, "
+                    + $"query {one.QueryMs:0.0} ms"));
                 if (run > 0) runs.Add(one);
             }
 
@@ -76,8 +77,9 @@ internal sealed class HistoryScenario : IBenchScenario
         using var producer = new PartitionProducer(broker.Kafka);
         foreach (var (number, (timeMs, ids)) in uploads.Index())
         {
-            var (partition, sequence) = (partitions[number % Partitions], number / Partitions);
-            var origin = new Origin("bench", new ShardId(0), number % Partitions, sequence).ToString();
+            // The queried station has its own partition, so that its long backlog does not hold up the results of the other stations.
+            var index = number < Hours ? 0 : 1 + (number % (Partitions - 1));
+            var (partition, origin) = (partitions[index], new Origin("bench", new ShardId(0), index, number).ToString());
             producer.Send(partition, null, Upload(number, timeMs, ids), [new(Header.Origin, Encoding.UTF8.GetBytes(origin))], nowMs, outcome =>
             {
                 if (outcome.Result != SendResult.Sent) Volatile.Write(ref refused, outcome.Error);
