@@ -18,7 +18,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     private const string Odd = "SÜD/2 &?#%2F+=", Topic = "LOAD";
     private const int Hours = 12, Gap = 7;
 
-    private static readonly PipelineConfiguration Pipeline = PipelineFiles.Valid("""
+    private const string Declared = """
         {
           "timeZone": "+08:00", "stationIdCase": "upper",
           "topics": {
@@ -31,7 +31,9 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
             "plain": { "topics": ["LOAD"] }
           }
         }
-        """);
+        """;
+
+    private static readonly PipelineConfiguration Pipeline = PipelineFiles.Valid(Declared);
 
     private readonly string folder = Directory.CreateTempSubdirectory("history").FullName;
     private readonly EmbeddedBroker broker = LiveNode.StartBroker(Pipeline);
@@ -103,7 +105,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     [Fact]
     public async Task A_pipeline_without_a_history_says_how_to_keep_one()
     {
-        await StartAsync(Pipeline with { Modules = Pipeline.Modules.ToDictionary(module => module.Key, module => module.Value with { HistoryMs = null }) });
+        await StartAsync(PipelineFiles.Valid(Declared.Replace("\"history\": \"90d\",", "", StringComparison.Ordinal)));
         var run = await CommandRun.AtAsync(node, "history", "0");
         (run.Code, run.Error.Trim()).ShouldBe((1, "No module keeps a history. Add \"history\": \"90d\" to the module in the pipeline."));
     }
@@ -213,7 +215,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
             Module("plain", kw => new { kw }));
         await node.StartAsync();
         await node.WaitReadyAsync();
-        if (pipeline == Pipeline)
+        if (ReferenceEquals(pipeline, Pipeline))
             await node.WaitUntilAsync("the history", async () => (await node.GetAsync("/api/v1/station/history?id=0")).Status == HttpStatusCode.OK);
 
         static TestModule Module(string name, Func<int, object> result) => new(name, (input, _) =>
