@@ -109,8 +109,8 @@ internal static class CommandRoot
             ([FromWorkshop("evaluate")], "Backtest forecast modules on past records."));
         root.AddSection("inspect",
             ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),
-            ([new StationCommands(desk).Stations(), new StationCommands(desk).Station()], "List stations; inspect, diagnose or pause one."),
-            ([new HistoryCommand(desk).Command()], "Print a station's past results."),
+            ([new StationCommands(desk).Stations(), new StationCommands(desk).Station(), new HistoryCommand(desk).Command()],
+                "Inspect or pause stations; print past results."),
             ([new ProgressCommands(desk).Shards(), new ProgressCommands(desk).Sources(), new ProgressCommands(desk).Batches()],
                 "Show processing progress and lag."),
             ([new LogCommand(desk).Command()], "Print the latest log lines of all nodes."));

@@ -82,7 +82,7 @@ internal static class HistoryApi
     private static string? ModuleOf(INodeInfo node, HttpRequest request)
     {
         var module = request.Query["module"].ToString() is { Length: > 0 } name ? NodeApi.ModuleOf(node, name) : null;
-        if (!IsKept(node)) throw new RequestRefusedException(StatusCodes.Status404NotFound, $"No module keeps a history. {Declaration}");
+        if (!IsKept(node)) throw new RequestRefusedException(StatusCodes.Status409Conflict, $"No module keeps a history. {Declaration}");
         if (module is not { HistoryMs: null }) return module?.Name;
         var others = node.Pipeline.Modules.Values.Where(other => other.HistoryMs is not null).Select(other => other.Name);
         throw CommandBody.Refused($"module: value \"{module.Name}\": keeps no history. {Declaration} Modules with a history: {string.Join(", ", others)}");

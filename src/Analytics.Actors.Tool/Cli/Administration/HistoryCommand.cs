@@ -40,8 +40,8 @@ internal sealed class HistoryCommand(CliContext context)
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics history 4403001 --since 3d
-              analytics history 4403001 --module load_prediction --since 2025-11-04 --until 2025-11-05 --json
-              analytics history 4403001 --csv > history.csv
+              analytics history 4403001 --since 2025-11-04 --until 2025-11-05 --json
+              analytics history 4403001 --module load_prediction --csv > history.csv
 
             A module keeps its results if the pipeline gives it a retention time, such as "history": "90d".
             Times without an offset are in the pipeline's time zone. Printed times are in UTC.
