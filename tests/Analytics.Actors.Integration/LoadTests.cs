@@ -179,6 +179,8 @@ public class LoadTests(ITestOutputHelper output)
         // What these remember of each station grows for weeks.
         foreach (var module in new[] { "pv_prediction", "SOH_model", "electricity_price", "thermal_management", "customer_mining" })
             pipeline.Module(module)["enabled"] = false;
+        // The limits describe processing. The result history has its own benchmark.
+        pipeline.Module("load_prediction").Remove("history");
         var file = folder.File("pipeline.json");
         File.WriteAllText(file, pipeline.ToJsonString());
         return file;
