@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Integration.Support;
 
@@ -15,26 +16,38 @@ public class HistoryLoadingTests
         await using var processes = await NodeProcesses.StartAsync(hasHistory: false);
         var folder = Path.GetDirectoryName(processes.Database)!;
         (await processes.GetAsync("health")).TryGetProperty("history", out _).ShouldBeFalse();
-        await ApplyAsync(processes, "retries", 1);
-        await Wait.UntilAsync(
-            async () => (await processes.GetAsync("health")).GetProperty("configuration_version").GetInt64() == 2, Limit, () => "version 2 runs");
+        await SendAsync(processes);
+        await Wait.UntilAsync(() => processes.Reader.CountOf(NodeProcesses.Load) > 0, Limit, () => $"an upload arrives; the node {processes.Node.State()}");
         Loaded(processes).ShouldBeEmpty();
         Directory.GetFiles(folder, "*history*").ShouldBeEmpty();
         HasConsumer(processes).ShouldBeFalse();
 
-        await ApplyAsync(processes, "history", "90d");
-        await Wait.UntilAsync(() => HasConsumer(processes), Limit, () => $"the history's consumer starts; the node {processes.Node.State()}");
-        Loaded(processes).ShouldBe(Assemblies);
+        await AddHistoryAsync(processes);
+        await Wait.UntilAsync(() => Loaded(processes).Count == Assemblies.Length, Limit, () => $"the journal is loaded; the node {processes.Node.State()}");
+        HasConsumer(processes).ShouldBeTrue();
         Directory.GetFiles(folder, "*history*").ShouldNotBeEmpty();
         (await processes.StopNodeAsync()).ShouldBe(0);
     }
 
-    private static async Task ApplyAsync(NodeProcesses processes, string key, JsonNode value)
+    private static async Task SendAsync(NodeProcesses processes)
+    {
+        await processes.Producer.SendAsync("SCHEDULE-ENVIRONMENT-CALENDAR", null, """{"calendar":[{"date":"2023-04-01","isHoliday":0,"isWeekend":1}]}""");
+        await processes.Producer.SendAsync("SCHEDULE-STATION-PARAM", null, """[{"stationId":"a","gunNum":1,"gridCapacity":630}]""");
+        var gunPower = new JsonObject { ["gunNo"] = new JsonArray("1"), ["outputPowerPerGunAvg"] = new JsonArray(10) };
+        var row = new JsonObject
+        {
+            ["stationId"] = "a", ["sendTime"] = DateTime.UtcNow.ToString("yyyy-MM-dd HH:00:00", CultureInfo.InvariantCulture),
+            ["outputPowerPerStationAvg"] = 10, ["gunPower"] = gunPower,
+        };
+        await processes.Producer.SendAsync("SCHEDULE-STATION-REALTIME-DATA", null, new JsonObject { ["realTimeData"] = new JsonArray(row) }.ToJsonString());
+    }
+
+    private static async Task AddHistoryAsync(NodeProcesses processes)
     {
         processes.ChangePipeline(text =>
         {
             var pipeline = JsonNode.Parse(text)!;
-            pipeline.Module("load_prediction")[key] = value;
+            pipeline.Module("load_prediction")["history"] = "90d";
             return pipeline.ToJsonString();
         });
         using var apply = AnalyticsProcess.Start(
