@@ -21,6 +21,10 @@ public class BenchTests
     [InlineData("latency", "keyed, p50; keyed, p99; keyed, p99.9; keyed, load; keyed, maximum; keyed, processor; "
         + "not keyed, p50; not keyed, p99; not keyed, p99.9; not keyed, load; not keyed, maximum; not keyed, processor", "--records",
         "1000", "--stations", "50", "--seconds", "1")]
+    [InlineData("vectorized", "nothing, single calls; nothing, vectorized; model, plain Python; model, single calls; model, vectorized; "
+        + "model, vectorized, overhead; nothing, single calls, node CPU; nothing, single calls, Python CPU; nothing, vectorized, node CPU; "
+        + "nothing, vectorized, Python CPU; model, single calls, node CPU; model, single calls, Python CPU; model, vectorized, node CPU; "
+        + "model, vectorized, Python CPU", "--stations", "50")]
     [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
     public async Task A_scenario_counts_every_record_once_and_leaves_nothing_behind(string scenario, string variants, params string[] options)
     {
