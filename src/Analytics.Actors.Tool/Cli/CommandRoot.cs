@@ -110,7 +110,7 @@ internal static class CommandRoot
         root.AddSection("inspect",
             ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),
             ([new StationCommands(desk).Stations(), new StationCommands(desk).Station(), new HistoryCommand(desk).Command()],
-                "Inspect or pause stations; print past results."),
+                "Inspect or pause stations; list results."),
             ([new ProgressCommands(desk).Shards(), new ProgressCommands(desk).Sources(), new ProgressCommands(desk).Batches()],
                 "Show processing progress and lag."),
             ([new LogCommand(desk).Command()], "Print the latest log lines of all nodes."));
