@@ -26,7 +26,7 @@ internal sealed record HistoryEntry(string Module, long TimeMs, string? BatchId,
 internal sealed record HistoryQuery(string Station, string? Module, long? SinceMs, long? UntilMs, int Limit);
 
 /// <summary>The results of a <see cref="HistoryQuery"/>, oldest first. Each result appears once, in its highest revision.</summary>
-/// <param name="HasOlder">True if the limit has cut off older results.</param>
+/// <param name="HasOlder">True if the limit on the number or the size of results has cut off older results.</param>
 internal sealed record HistoryPage(IReadOnlyList<HistoryEntry> Entries, bool HasOlder);
 
 /// <summary>The exception that is thrown when the journal or a station's history actor does not respond.</summary>

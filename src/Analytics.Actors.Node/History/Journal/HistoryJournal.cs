@@ -21,6 +21,9 @@ internal sealed class HistoryJournal
         settings = new StationHistorySettings(JournalDatabase.Plugin, index, retentionMs, time);
     }
 
+    /// <summary>The size of one module's results at which a query ends its page, even if it has fewer results than its limit.</summary>
+    public long PageBytesMax { get; init; } = 16 * 1024 * 1024;
+
     /// <summary>The configuration of the journal plugin and the serializer. It does not change the default plugins of an embedding application.</summary>
     public string Hocon => $"{HistorySerializer.Hocon}\n{database.Hocon}";
 
@@ -42,33 +45,42 @@ internal sealed class HistoryJournal
         var (id, nowMs) = (HistoryExtractor.EntityOf(query.Station), settings.Time.GetUtcNow().ToUnixTimeMilliseconds());
         var (_, forgottenMs) = await index.ReadLimitsAsync(id, EventTags.Forgotten, cancellation).ConfigureAwait(false);
         List<(StationResult Result, long Sequence)> found = [];
+        var incompleteMs = -1L;
         foreach (var (module, keptMs) in settings.RetentionMs())
         {
             if (query.Module is not null && query.Module != module) continue;
             var sinceMs = Math.Max(query.SinceMs ?? 0, nowMs - keptMs);
-            found.AddRange(await ReadModuleAsync(id, module, query with { SinceMs = sinceMs }, forgottenMs, cancellation).ConfigureAwait(false));
+            var read = await ReadModuleAsync(id, module, query with { SinceMs = sinceMs }, forgottenMs, cancellation).ConfigureAwait(false);
+            found.AddRange(read.Results);
+            incompleteMs = Math.Max(incompleteMs, read.IncompleteMs);
         }
 
+        // The next page continues at one time for all modules.
+        found.RemoveAll(row => row.Result.TimeMs <= incompleteMs);
         var newest = found.OrderBy(row => row.Result.TimeMs).ThenBy(row => row.Result.Module, StringComparer.Ordinal).ThenBy(row => row.Sequence)
             .TakeLast(query.Limit);
-        return new HistoryPage([.. newest.Select(row => EntryOf(row.Result))], found.Count > query.Limit);
+        return new HistoryPage([.. newest.Select(row => EntryOf(row.Result))], found.Count > query.Limit || incompleteMs >= 0);
     }
 
     /// <summary>Returns the highest revision of each result with the sequence number of its first revision. It may return more than the limit.</summary>
-    private async Task<List<(StationResult Result, long Sequence)>> ReadModuleAsync(
+    /// <returns>The results, and the time up to which older events were left out, or -1.</returns>
+    private async Task<(List<(StationResult Result, long Sequence)> Results, long IncompleteMs)> ReadModuleAsync(
         string id, string module, HistoryQuery query, long forgottenMs, CancellationToken cancellation)
     {
         // The number of revisions is unknown, so the query is repeated with a higher count until it has enough results.
         for (var count = Math.Max(0L, query.Limit) + 16; ; count *= 2)
         {
-            var rows = await index.ReadNewestAsync(id, module, query.SinceMs ?? 0, query.UntilMs ?? long.MaxValue, count, cancellation).ConfigureAwait(false);
-            // If the count has cut off events, revisions with the oldest time may be missing.
-            var incompleteMs = rows.Count < count ? -1 : rows[^1].Result.TimeMs;
+            var size = new PageSize(PageBytesMax);
+            var rows = await index.ReadNewestAsync(
+                id, module, query.SinceMs ?? 0, query.UntilMs ?? long.MaxValue, count, result => result.UploadedMs > forgottenMs && size.Add(result),
+                cancellation).ConfigureAwait(false);
+            // If the count or the size has cut off events, revisions with the oldest time may be missing.
+            var incompleteMs = rows.Count < count && !size.IsFull ? -1 : rows[^1].Result.TimeMs;
             var results = rows.Where(row => row.Result.TimeMs > incompleteMs && row.Result.UploadedMs > forgottenMs)
                 .GroupBy(row => (row.Result.TimeMs, row.Result.Id))
                 .Select(revisions => (revisions.MaxBy(row => row.Result.Revision).Result, revisions.Min(row => row.Sequence)))
                 .ToList();
-            if (rows.Count < count || results.Count > query.Limit) return results;
+            if (rows.Count < count || size.IsFull || results.Count > query.Limit) return (results, incompleteMs);
         }
     }
 
@@ -76,4 +88,24 @@ internal sealed class HistoryJournal
     {
         Version = result.Version, IsRecomputed = result.IsRecomputed, WindowStart = result.WindowStart, ForecastStartMs = result.ForecastStartMs,
     };
+
+    /// <summary>Measures the events of one module while they are read in the order of their times.</summary>
+    private sealed class PageSize(long bytesMax)
+    {
+        // The previous page may have returned the first time, and the last time is incomplete. The time between them ensures progress.
+        private const int TimesMin = 3;
+
+        private long bytes, timeMs = -1;
+        private int times;
+
+        public bool IsFull => bytes >= bytesMax && times >= TimesMin;
+
+        /// <summary>Counts an event, and returns <see cref="IsFull"/>.</summary>
+        public bool Add(StationResult result)
+        {
+            if (result.TimeMs != timeMs) times++;
+            (bytes, timeMs) = (bytes + result.Json.Length, result.TimeMs);
+            return IsFull;
+        }
+    }
 }

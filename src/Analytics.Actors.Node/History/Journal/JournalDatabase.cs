@@ -118,12 +118,22 @@ internal sealed class JournalDatabase : IDisposable
     }, cancellation, createsFolder: true);
 
     /// <summary>Runs a query whose parameters are named <c>@p0</c>, <c>@p1</c> and so on.</summary>
-    public Task<List<T>> QueryAsync<T>(string sql, object[] values, Func<DbDataReader, T> read, CancellationToken cancellation) => UseAsync(async connection =>
+    public Task<List<T>> QueryAsync<T>(string sql, object[] values, Func<DbDataReader, T> read, CancellationToken cancellation) =>
+        QueryAsync(sql, values, read, _ => false, cancellation);
+
+    /// <summary>Runs a query, and ignores the rows after the first one for which <paramref name="isLast"/> returns true.</summary>
+    public Task<List<T>> QueryAsync<T>(
+        string sql, object[] values, Func<DbDataReader, T> read, Predicate<T> isLast, CancellationToken cancellation) => UseAsync(async connection =>
     {
         await using var command = Command(connection, sql, values);
         await using var reader = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
         List<T> rows = [];
-        while (await reader.ReadAsync(cancellation).ConfigureAwait(false)) rows.Add(read(reader));
+        while (await reader.ReadAsync(cancellation).ConfigureAwait(false))
+        {
+            rows.Add(read(reader));
+            if (isLast(rows[^1])) break;
+        }
+
         return rows;
     }, cancellation);
 

@@ -30,9 +30,11 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
 
     /// <summary>Returns the newest events of a module from <paramref name="sinceMs"/> to before <paramref name="untilMs"/>, newest first.</summary>
     public Task<List<(StationResult Result, long Sequence)>> ReadNewestAsync(
-        string persistenceId, string module, long sinceMs, long untilMs, long count, CancellationToken cancellation) => database.QueryAsync(
-        $"{Events} AND tags >= @p1 AND tags < @p2 ORDER BY tags DESC LIMIT @p3",
-        [persistenceId, EventTags.From(module, sinceMs), EventTags.From(module, untilMs), count], row => (ResultOf(row), row.GetInt64(2)), cancellation);
+        string persistenceId, string module, long sinceMs, long untilMs, long count, Predicate<StationResult> isLast, CancellationToken cancellation) =>
+        database.QueryAsync<(StationResult Result, long Sequence)>(
+            $"{Events} AND tags >= @p1 AND tags < @p2 ORDER BY tags DESC LIMIT @p3",
+            [persistenceId, EventTags.From(module, sinceMs), EventTags.From(module, untilMs), count],
+            row => (ResultOf(row), row.GetInt64(2)), row => isLast(row.Result), cancellation);
 
     private static StationResult ResultOf(DbDataReader row) => (StationResult)HistorySerializer.Read(row.GetFieldValue<byte[]>(0), row.GetString(1));
 }

@@ -6,6 +6,7 @@ using Akka.Streams.Dsl;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.History.Journal;
+using Analytics.Actors.Node.Http.Stations;
 using static Analytics.Actors.Tests.History.Journal.JournalExamples;
 
 namespace Analytics.Actors.Tests.History.Journal;
@@ -129,6 +130,30 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         (await ValuesAsync(station: "S2")).ShouldBeEmpty();
         foreach (var (limit, hasOlder) in new[] { (1_999, true), (2_000, false) })
             (await journal.ReadAsync(new HistoryQuery("S1", "load", null, null, limit), CancellationToken.None)).HasOlder.ShouldBe(hasOlder);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public async Task Large_results_end_a_page_early_and_the_pages_contain_each_result_once(int bytesMax)
+    {
+        var results = Enumerable.Range(1, 60)
+            .Select(value => clock.Result(value / 2 * Hour, value, module: value % 7 == 0 ? "fee" : "load") with { BatchId = $"METERS:0:{value}" }).ToArray();
+        await StoreAsync(results);
+        await StoreAsync([.. results.Take(20).Select(result => result with { Revision = 2 })]);
+
+        var limited = new JournalPages(new HistoryJournal(database, () => retention, clock) { PageBytesMax = bytesMax });
+        List<int> values = [];
+        HistoryCursor? before = null;
+        do
+        {
+            (var entries, before) = await HistoryCursor.ReadPageAsync(limited, new HistoryQuery("S1", null, null, null, 100), before, CancellationToken.None);
+            entries.Count.ShouldBeInRange(1, 20);
+            values.InsertRange(0, entries.Select(entry => ValueOf(entry.Result)));
+        }
+        while (before is not null);
+        values.Count.ShouldBe(60);
+        values.ShouldBe(await ValuesAsync());
     }
 
     [Fact]
@@ -282,4 +307,11 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         .. (await journal.ReadAsync(new HistoryQuery(station, module, sinceMs, untilMs, limit), CancellationToken.None)).Entries
             .Select(entry => ValueOf(entry.Result)),
     ];
+
+    private sealed class JournalPages(HistoryJournal journal) : IResultHistory
+    {
+        public Task<HistoryPage> ReadAsync(HistoryQuery query, CancellationToken cancellation) => journal.ReadAsync(query, cancellation);
+
+        public Task ForgetAsync(string station, CancellationToken cancellation) => throw new NotSupportedException();
+    }
 }
