@@ -41,8 +41,11 @@ internal static partial class ResultIdentity
         if (related.FirstOrDefault(stored => stored.BatchId == batch) is { } same) return same.Id;
         var prefix = batch[..(batch.LastIndexOf(':') + 1)];
         if (!prefix.EndsWith($":{result.Station}:", StringComparison.Ordinal)) return batch;
-        if (!result.IsRecomputed) return NextId(prefix, related);
-        return batch.AsSpan(prefix.Length).StartsWith("recomputed-", StringComparison.Ordinal) ? RecomputedId(prefix, batch) : batch;
+        if (result.IsRecomputed) return batch.AsSpan(prefix.Length).StartsWith("recomputed-", StringComparison.Ordinal) ? RecomputedId(prefix, batch) : batch;
+        // Reprocessing and a restored backup repeat a result under another NUMBER.
+        var original = related.FirstOrDefault(
+            stored => !stored.IsRecomputed && stored.Id.StartsWith($"{prefix}#", StringComparison.Ordinal) && Repeats(result, stored));
+        return original?.Id ?? NextId(prefix, related);
     }
 
     private static string SingleResultId(StationResult result, IReadOnlyList<StationResult> related) => result.IsRecomputed

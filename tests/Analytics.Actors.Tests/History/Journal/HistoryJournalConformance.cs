@@ -104,6 +104,18 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_numbered_batch_that_is_repeated_under_another_number_is_stored_once()
+    {
+        var first = clock.Result(Hour, 1) with { BatchId = "OCPP:S1:17", Origin = "store1.0.0.1" };
+        (await StoreAsync(first, first with { BatchId = "OCPP:S1:19", Origin = "store1.0.0.2" })).ShouldBe(2);
+        var reprocessed = first with { BatchId = "OCPP:S1:80", Origin = "store1.0.0.9", UploadedMs = clock.NowMs };
+        (await StoreAsync(reprocessed, first with { BatchId = "OCPP:S1:21", Origin = "restored.0.0.1", Json = Value(5) })).ShouldBe(0);
+
+        (await StoreAsync(reprocessed with { BatchId = "OCPP:S1:82", Origin = "store1.0.0.10", Json = Value(2) })).ShouldBe(1);
+        (await ValuesAsync()).ShouldBe([1, 1, 2]);
+    }
+
+    [Fact]
     public async Task An_outdated_incarnation_fails_and_loses_nothing()
     {
         var outdated = Start();
