@@ -28,7 +28,7 @@ if [ -z "${KAFKA_BOOTSTRAP_SERVERS-}" ]; then
   until [[ $line == "bootstrap: "* ]]; do read -r line <&"${broker[0]}" || fail "The embedded broker did not start."; done
   export KAFKA_BOOTSTRAP_SERVERS=${line#bootstrap: }
   # The stored offsets refer to the previous broker, whose records are gone.
-  rm -f .run/development.db*
+  rm -f .run/development.db* .run/development.history.db*
   say "The embedded broker listens on $KAFKA_BOOTSTRAP_SERVERS"
 fi
 ./analytics node --config cluster-config/development.json "$@" 8>&- &

@@ -66,6 +66,9 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             var (before, after) = (from.Modules.GetValueOrDefault(name), to.Modules.GetValueOrDefault(name));
             var (ran, runs) = (before is { Enabled: true }, after is { Enabled: true });
             var what = $"module {name}";
+            // Retention also applies to a module that is disabled or removed.
+            if (before is not null && before.HistoryMs != after?.HistoryMs)
+                changes.Add(new(what, after is null ? "history" : Written("modules", name).Of("history"), DescribeHistoryChange(after?.HistoryMs, to)));
             if (!ran && runs)
                 changes.Add(new(what, before is null ? "added" : "enabled",
                     $"calls start with {Topics(after!)}; {Batches(after!)}; results are written to {after!.OutputTopic}"
@@ -156,9 +159,6 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
                 : "subsequent calls receive one station, so the code must not be vectorized. Pending calls are kept"));
         if (before.UsesNumPy != after.UsesNumPy)
             changes.Add(new(what, written.Of("arrays"), $"subsequent calls receive numeric series as {(after.UsesNumPy ? "NumPy arrays" : "lists")}"));
-        if (before.HistoryMs != after.HistoryMs)
-            changes.Add(new(what, written.Of("history"), after.HistoryMs is null ? "new results are no longer added to the result history"
-                : $"the result history keeps each station's results for {Duration(after.HistoryMs)}, and deletes older results"));
         if (before.OutputTopic != after.OutputTopic)
             changes.Add(new(what, written.Of("output"), "new results are written to the new topic. Results in the outbox still go to the previous topic"));
         if (before.Code != after.Code || before.Python != after.Python)
@@ -169,6 +169,12 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             changes.Add(new(what, written.Except("enabled", "topics", "batch", "output", "code", "python", "settings", "vectorized", "arrays", "history"),
                 "applies to subsequent calls. Pending calls are kept"));
     }
+
+    private static string DescribeHistoryChange(long? keptMs, PipelineConfiguration to) =>
+        keptMs is not null ? $"the result history keeps each station's results for {Duration(keptMs)}, and deletes older results"
+        : to.Modules.Values.Any(module => module.HistoryMs is not null)
+            ? "all stored results of the module are deleted from the result history. To keep them, keep the module with its \"history\", even if disabled"
+            : "new results are no longer added to the result history. Stored results remain in the journal, but queries do not show them";
 
     private static string DescribeBatchChange(BatchConfiguration before, BatchConfiguration after)
     {

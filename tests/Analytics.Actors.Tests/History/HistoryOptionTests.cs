@@ -1,5 +1,8 @@
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Pipeline;
 
@@ -28,6 +31,25 @@ public sealed class HistoryOptionTests
     public void A_module_with_a_handler_and_a_history_is_warned_about_what_is_kept() =>
         PipelineFiles.Valid(SmallPipelines.Build(""" "T": {} """, """ "m": { "topics": ["T"], "history": "1d", "batch": { "handler": true } } """))
             .Warnings.ShouldHaveSingleItem().ToString().ShouldContain("keeps only what the batch handler returns in the form of an upload");
+
+    [Theory]
+    [InlineData("", "are deleted from the result history")]
+    [InlineData(""", "m": { "topics": ["T"] }""", "are deleted from the result history")]
+    [InlineData(""", "m": { "topics": ["T"], "enabled": false }""", "are deleted from the result history")]
+    [InlineData(""", "m": { "topics": ["T"], "enabled": false, "history": "1d" }""", "deletes older results")]
+    public void The_plan_names_each_change_that_deletes_stored_results(string after, string effect)
+    {
+        ConfigurationPlan.Of(With(""", "m": { "topics": ["T"], "history": "90d" }"""), With(after)).Changes
+            .Where(change => change.Effect.Contains("result history", StringComparison.Ordinal)).ShouldHaveSingleItem().Effect.ShouldContain(effect);
+
+        static PipelineConfiguration With(string module) =>
+            PipelineFiles.Valid(SmallPipelines.Build(""" "T": {} """, """ "other": { "topics": ["T"], "history": "1d" } """ + module));
+    }
+
+    [Fact]
+    public void The_development_script_deletes_the_journal_with_the_store() =>
+        File.ReadLines(Path.Combine(Repository.Root, "deploy/scripts/run.sh")).Single(line => line.Contains("rm -f", StringComparison.Ordinal))
+            .ShouldContain($" {JournalDatabase.FileBeside(".run/development.db")}*");
 
     private static NodeOptionsResult Read(params string[] settings) => NodeConfiguration.ReadEmbedded(
         null, "a test", "test", "",
