@@ -15,19 +15,19 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
 
     private readonly Lock gate = new();
     private readonly HistoryContext context;
-    private readonly Lazy<OpenJournal> journal;
     private TaskCompletionSource<HistoryRegion> available = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Incarnation? current;
     private CancellationTokenSource? feeding;
     private Task feed = Task.CompletedTask;
+    private OpenJournal? journal;
+    private object? journalGate;
     private bool isStopped;
     private volatile bool isPrepared;
 
-    public NodeHistory(HistoryContext context)
-    {
-        this.context = context;
-        journal = new Lazy<OpenJournal>(Open);
-    }
+    public NodeHistory(HistoryContext context) => this.context = context;
+
+    // Unlike Lazy<T>, this does not cache a failure, so the next attempt opens the database again.
+    private OpenJournal Journal => LazyInitializer.EnsureInitialized(ref journal, ref journalGate, Open);
 
     public bool IsEnabled => context.Modules.Any();
 
@@ -54,7 +54,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
     public async Task<HistoryPage> ReadAsync(HistoryQuery query, CancellationToken cancellation)
     {
         await PrepareAsync(cancellation).ConfigureAwait(false);
-        return await journal.Value.History.ReadAsync(query, cancellation).ConfigureAwait(false);
+        return await Journal.History.ReadAsync(query, cancellation).ConfigureAwait(false);
     }
 
     public async Task ForgetAsync(string station, CancellationToken cancellation)
@@ -86,7 +86,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         }
 
         await ending.ConfigureAwait(false);
-        if (journal.IsValueCreated) journal.Value.Database.Dispose();
+        journal?.Database.Dispose();
     }
 
     private OpenJournal Open()
@@ -99,7 +99,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
     // A query may arrive before the feeder has created the table.
     private async Task PrepareAsync(CancellationToken cancellation)
     {
-        if (!isPrepared) await journal.Value.History.PrepareAsync(cancellation).ConfigureAwait(false);
+        if (!isPrepared) await Journal.History.PrepareAsync(cancellation).ConfigureAwait(false);
         isPrepared = true;
     }
 
@@ -108,7 +108,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         try
         {
             var hasShards = context.Options.Roles.Shard;
-            var region = await HistoryActors.StartRegionAsync(incarnation.System, journal.Value.History, hasShards).ConfigureAwait(false);
+            var region = await HistoryActors.StartRegionAsync(incarnation.System, Journal.History, hasShards).ConfigureAwait(false);
             context.Status.Succeeded(HistoryOperation.Start);
             lock (gate)
             {
@@ -154,7 +154,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         }
 
         var (previous, token) = (feed, (feeding = new CancellationTokenSource()).Token);
-        var next = new HistoryFeed(context, journal.Value.Database, journal.Value.History, new HistoryRegion(current!.Region!), current.System);
+        var next = new HistoryFeed(context, Journal.Database, Journal.History, new HistoryRegion(current!.Region!), current.System);
         feed = Task.Run(async () =>
         {
             await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

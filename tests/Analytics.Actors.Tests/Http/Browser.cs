@@ -68,8 +68,11 @@ internal sealed class BrowserPage : IAsyncDisposable
         page.Dialog += (_, dialog) => Complain($"a dialog: {dialog.Dialog.Message}");
         page.Console += (_, said) =>
         {
-            // What the node answers with 404 the page shows in its own way.
-            if (said.Message.Type == ConsoleType.Error && !said.Message.Text.Contains("status of 404", StringComparison.Ordinal)) Complain(said.Message.Text);
+            // The pages handle two responses that the browser logs as errors: 404, and 409 from the history of a pipeline that keeps none.
+            var isHandled = said.Message.Text.Contains("status of 404", StringComparison.Ordinal)
+                || (said.Message.Text.Contains("status of 409", StringComparison.Ordinal)
+                    && said.Message.Location?.URL?.Contains("/station/history?", StringComparison.Ordinal) == true);
+            if (said.Message.Type == ConsoleType.Error && !isHandled) Complain(said.Message.Text);
         };
         page.Request += (_, asked) =>
         {

@@ -28,7 +28,7 @@ internal static class SchemaSamples
           },
           "modules": {
             "m": { "topics": ["A"], "onIncomplete": { "call": "1s" }, "batch": { "kind": "window", "length": "1min" } },
-            "n": { "topics": ["A"], "trigger": { "window": "1min", "late": { "correct": "1h" } } },
+            "n": { "topics": ["A"], "trigger": { "window": "1min", "late": { "correct": "1h" } }, "vectorized": { "maxStations": 9 } },
             "o": { "topics": ["A"], "trigger": { "interval": "1min" }, "batch": {}, "dependsOn": [{ "module": "m" }] }
           }
         }
