@@ -16,22 +16,36 @@ internal static class CustomModuleCheck
     public static DemoReport Apply(
         DemoReport report, PipelineConfiguration pipeline, IReadOnlyDictionary<(string Module, string Outcome), long> calls) => report with
     {
+        Modules = [.. report.Modules.Select(share =>
+            pipeline.Modules[share.Module].Handler is { } handler ? share with { HandlerOutcomes = DescribeHandler(Outcomes(calls, handler.Name)) } : share)],
         Checks = [.. report.Checks.Select(check =>
         {
             var share = check.Passed ? null : report.Modules.FirstOrDefault(share => check.Name == CheckOf(share));
             if (share is null || (BuiltIn.Contains(share.Module) && pipeline.Modules[share.Module] is { Code: null, Handler: null })) return check;
-            var answers = calls.Where(call => call.Key.Module == share.Module).OrderBy(call => call.Key.Outcome, StringComparer.Ordinal).ToList();
-            var gave = answers.Count == 0 ? "none (no calls)" : string.Join(", ", answers.Select(answer => $"{answer.Value} x {answer.Key.Outcome}"));
-            var help = answers.Exists(answer => answer.Key.Outcome == "error")
+            var answers = Outcomes(calls, share.Module);
+            var help = answers.Exists(answer => answer.Outcome == "error")
                 ? $"; run \"{ProgramName.Typed} modules try {share.Module}\" to see the error"
                 : "";
             return check with
             {
-                Passed = answers.Sum(answer => answer.Value) >= share.ReadyStations,
-                Detail = $"{share.ReadyStations} stations ready; outcomes: {gave}{help}",
+                Passed = answers.Sum(answer => answer.Count) >= share.ReadyStations,
+                Detail = $"{share.ReadyStations} stations ready; outcomes: {Describe(answers)}{help}",
             };
         })],
     };
 
     public static string CheckOf(ModuleReport share) => $"{share.Module} was called for the ready stations";
+
+    private static List<(string Outcome, long Count)> Outcomes(IReadOnlyDictionary<(string Module, string Outcome), long> calls, string module) =>
+    [
+        .. calls.Where(call => call.Key.Module == module && call.Value > 0).Select(call => (call.Key.Outcome, call.Value))
+            .OrderBy(call => call.Outcome, StringComparer.Ordinal),
+    ];
+
+    private static string Describe(List<(string Outcome, long Count)> outcomes) =>
+        outcomes.Count == 0 ? "none (no calls)" : string.Join(", ", outcomes.Select(entry => $"{entry.Count} x {entry.Outcome}"));
+
+    // "modules try" does not call a handler, so only the log has its error.
+    private static string DescribeHandler(List<(string Outcome, long Count)> outcomes) =>
+        Describe(outcomes) + (outcomes.Exists(entry => entry.Outcome is "error" or "timeout") ? "; add --keep DIR and look for HandlerFailed in the log" : "");
 }

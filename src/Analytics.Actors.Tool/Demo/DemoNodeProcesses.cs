@@ -160,8 +160,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 BatchesCompleted = Number(counters[0]["batches_completed"]),
                 BatchesTimedOut = Number(counters[0]["batches_timed_out"]),
                 Missing = Number(counters[0]["missing_records"]),
-                Calls = modules.SelectMany(module => Counts(module["calls"]).Select(call => (Key: ((string)module["module"]!, call.Key), call.Value)))
-                    .ToDictionary(call => call.Key, call => call.Value),
+                Calls = CallsOf(modules),
                 OpenBatchesByModule = modules.ToDictionary(module => (string)module["module"]!, module => Number(module["batches_open"])),
                 LagByTopic = sources.GroupBy(source => (string)source["topic"]!).ToDictionary(topic => topic.Key, topic => Total(topic, "lag")),
             };
@@ -200,6 +199,20 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     private static long Total(IEnumerable<JsonObject> lines, string member) => lines.Sum(line => Number(line[member]));
 
     private static long Number(JsonNode? value) => value is null ? 0 : value.GetValue<long>();
+
+    /// <summary>Counts the calls in a node's module list. As in the node's own counters, a batch handler has the name MODULE.handler.</summary>
+    internal static Dictionary<(string Module, string Outcome), long> CallsOf(IEnumerable<JsonNode> modules)
+    {
+        var calls = new Dictionary<(string, string), long>();
+        foreach (var module in modules)
+        {
+            var name = (string)module["module"]!;
+            foreach (var (outcome, count) in Counts(module["calls"])) calls[(name, outcome)] = count;
+            foreach (var (outcome, count) in Counts(module["handler"]?["calls"])) calls[($"{name}.handler", outcome)] = count;
+        }
+
+        return calls;
+    }
 
     private static Dictionary<string, long> Counts(JsonNode? counts) =>
         counts?.AsObject().ToDictionary(count => count.Key, count => Number(count.Value), StringComparer.Ordinal) ?? [];

@@ -111,7 +111,12 @@ internal sealed record DemoReport
         Line($"records       {RecordsIn:N0} in, {RecordsApplied:N0} applied, {RecordsRejected:N0} rejected, {lost:N0} lost, {doubled:N0} duplicated");
         Line($"              {RecordsPerSecond:N0} records/s for {Seconds:N1} s from {Stations:N0} stations");
         Line($"modules       {Calls:N0} calls, {Results:N0} results");
-        foreach (var module in Modules) Line($"              {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
+        foreach (var module in Modules)
+        {
+            if (module.HandlerOutcomes is { } outcomes) Line($"              {module.Module}: {module.ReadyStations:N0} ready stations; handler: {outcomes}");
+            else Line($"              {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
+        }
+
         Line($"batches       {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
         Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
         Line($"latency       p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");

@@ -17,6 +17,10 @@ internal sealed record ModuleReport(string Module, int ReadyStations, int Called
 
     /// <summary>1.0 where no station was ready: then there was nothing to call.</summary>
     public double CalledShare => ReadyStations == 0 ? 1 : Math.Round((double)CalledStations / ReadyStations, 4);
+
+    /// <summary>The outcomes of the batch handler's calls, or null without a handler. The demo cannot find the stations in a handler's payloads.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HandlerOutcomes { get; init; }
 }
 
 /// <summary>One kind of fault in uploads, with its count and the first examples.</summary>
