@@ -226,16 +226,16 @@ internal sealed class Resharding
     private ShardState StateOf(ShardId shard, ShardState own, long told)
     {
         // What is only counted goes on somewhere. One that is no more has its dead letters closed, and in the end dropped, by another.
-        var heirs = Present.Where(before => before.Shard.Value % count == shard.Value).Select(before => states[before.Shard]).ToList();
+        var predecessors = Present.Where(before => before.Shard.Value % count == shard.Value).Select(before => states[before.Shard]).ToList();
         var letters = states.Where(before => before.Key.Value % count == shard.Value && before.Value.LastLetter > 0).Select(before => before.Value.LastLetterMs)
             .DefaultIfEmpty(-1).Max();
         var state = new ShardState
         {
             NextTrigger = nextTrigger,
             Destinations = { own.Destinations },
-            MissingRecords = heirs.Sum(before => before.MissingRecords),
-            LateAnswers = heirs.Sum(before => before.LateAnswers),
-            Scores = { new ShardScores(pipeline).Restore(heirs.SelectMany(before => before.Scores)).Save() },
+            MissingRecords = predecessors.Sum(before => before.MissingRecords),
+            LateAnswers = predecessors.Sum(before => before.LateAnswers),
+            Scores = { new ShardScores(pipeline).Restore(predecessors.SelectMany(before => before.Scores)).Save() },
             LastLetter = letters < 0 ? own.LastLetter : Math.Max(1, own.LastLetter),
             LastLetterMs = Math.Max(letters, own.LastLetterMs),
             Stations = stations[shard.Value].Count,

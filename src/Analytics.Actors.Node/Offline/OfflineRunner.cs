@@ -19,6 +19,9 @@ namespace Analytics.Actors.Node.Offline;
 /// </summary>
 internal sealed class OfflineRunner
 {
+    /// <summary>The virtual time that passes after the last record, so that retries, deadlines and other pending timers fire.</summary>
+    public const long SettleMs = 60_000;
+
     private const string StoreId = "000000000000";
 
     private readonly PipelineConfiguration pipeline;
@@ -96,6 +99,15 @@ internal sealed class OfflineRunner
         core.Find(shard)?.Stations.GetValueOrDefault(station)?.FindWindow(forecast.Topic) is { HasInput: true } window
             ? window.Shape()?.FindMeasured(forecast.Of)
             : null;
+
+    /// <summary>Returns the station whose <see cref="Measured"/> series the event may have changed, or null if it changes no window.</summary>
+    public static string? ChangedStation(ShardEvent happened) => happened switch
+    {
+        EventApplied applied => applied.Station,
+        OutputStored stored => stored.Station,
+        TimerFired { Kind: "period" } fired => fired.Entity,
+        _ => null,
+    };
 
     public void Advance(long ms) => AdvanceTo(NowMs + ms);
 

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Node.Testing;
@@ -15,9 +16,6 @@ namespace Analytics.Actors.Node.Testing;
 /// </summary>
 public sealed class PipelineRun
 {
-    // The virtual time that passes after the last record, so that pending timers fire.
-    private const long SettleMs = 60_000;
-
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
 
     private readonly ConcurrentQueue<(string Module, ModuleInput Input)> calls = new();
@@ -90,7 +88,7 @@ public sealed class PipelineRun
         var run = new PipelineRun();
         using var effects = new StringWriter();
         TraceFile.Run(pipeline, modules.ToDictionary(entry => entry.Key, IModule (entry) => new Recorder(entry.Key, entry.Value, run)), file, records,
-            effects, topic: topic, settleMs: SettleMs + extraMs);
+            effects, topic: topic, settleMs: OfflineRunner.SettleMs + extraMs);
         var lines = effects.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         foreach (var line in lines.Where(line => line.StartsWith("{\"event\":\"nothing\"", StringComparison.Ordinal)))
         {

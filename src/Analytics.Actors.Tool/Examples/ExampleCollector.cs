@@ -39,15 +39,7 @@ internal sealed class ExampleCollector(
 
     public void OnEvent(OfflineRunner runner, ShardEvent happened)
     {
-        if (forecast is null) return;
-        var station = happened switch
-        {
-            EventApplied applied => applied.Station,
-            OutputStored stored => stored.Station,
-            TimerFired { Kind: "period" } fired => fired.Entity,
-            _ => null,
-        };
-        if (station is not null) Observe(runner, happened.Shard, station);
+        if (forecast is not null && OfflineRunner.ChangedStation(happened) is { } station) Observe(runner, happened.Shard, station);
     }
 
     /// <summary>Writes the examples whose labels are still incomplete, because the records have ended.</summary>

@@ -64,9 +64,7 @@ internal sealed class Backtest : IOfflineObserver
 
     public void OnEvent(OfflineRunner runner, ShardEvent happened)
     {
-        if (happened is EventApplied applied) Observe(runner, applied.Shard, applied.Station);
-        else if (happened is OutputStored stored) Observe(runner, stored.Shard, stored.Station);
-        else if (happened is TimerFired { Kind: "period" } closed) Observe(runner, closed.Shard, closed.Entity);
+        if (OfflineRunner.ChangedStation(happened) is { } station) Observe(runner, happened.Shard, station);
     }
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)

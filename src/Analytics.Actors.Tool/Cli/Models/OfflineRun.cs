@@ -10,9 +10,6 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <summary>Feeds past records to an <see cref="OfflineRunner"/> for a command. It shows the progress, and ends with an <see cref="OfflineSummary"/>.</summary>
 internal static class OfflineRun
 {
-    // The virtual time that passes after the last record, so that retries and batch deadlines fire.
-    private const long SettleMs = 60_000;
-
     /// <param name="summaryOutput">Receives the summary instead of <paramref name="error"/>, for a command that prints it after a long report.</param>
     /// <exception cref="TimeoutException">Several consecutive calls of a module timed out.</exception>
     public static void Run(RecordHistory history, IOfflineObserver observer, TextWriter error, CancellationToken cancellation, TextWriter? summaryOutput = null)
@@ -39,7 +36,7 @@ internal static class OfflineRun
                 progress.Report(describe);
             }
 
-            runner?.Advance(SettleMs);
+            runner?.Advance(OfflineRunner.SettleMs);
         }
         finally
         {

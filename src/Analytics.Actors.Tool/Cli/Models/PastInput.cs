@@ -15,8 +15,6 @@ namespace Analytics.Actors.Tool.Cli.Models;
 internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfiguration module, string? station, PastBatch? batch, PastCalls calls)
     : IOfflineObserver
 {
-    private const long SettleMs = 60_000;
-
     // A record's calls have long ended by then, even if they waited for dependencies.
     private const long RecordWaitMs = 3_600_000;
     private const int StationsMax = 10_000;
@@ -38,8 +36,8 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
         // Only a trace lets calls wait for the "answer" lines of a file.
         answered.UnionWith(history.Lines.Select(AnsweredModule).OfType<string>());
         (found, latest, whyNotCalled, isClosed) = (null, null, null, false);
-        TraceFile.RunTimed(pipeline, new Dictionary<string, IModule>(), history.File ?? "records", history.Lines, TextWriter.Null, settleMs: SettleMs,
-            decorate: inner =>
+        TraceFile.RunTimed(pipeline, new Dictionary<string, IModule>(), history.File ?? "records", history.Lines, TextWriter.Null,
+            settleMs: OfflineRunner.SettleMs, decorate: inner =>
             {
                 trace = inner;
                 return this;
@@ -105,7 +103,7 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
             hasReachedRecord = false;
         }
 
-        yield return new RecordedLine(0, null, null) { AdvanceMs = SettleMs };
+        yield return new RecordedLine(0, null, null) { AdvanceMs = OfflineRunner.SettleMs };
         // The records may end before their first period does.
         if (found is null && pipeline.Topics.Values.Where(topic => topic.Grid is { IsSampled: true }).Max(topic => topic.PeriodMs) is { } periodMs)
             yield return new RecordedLine(0, null, null) { AdvanceMs = periodMs };
