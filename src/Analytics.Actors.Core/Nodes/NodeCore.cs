@@ -31,6 +31,9 @@ internal sealed record NodeSettings
 
     /// <summary>The seed for the random delays.</summary>
     public int Seed { get; init; }
+
+    /// <summary>The number of cores in the process. With several, the host must pass each <see cref="IsolationEffect"/> to their coordinator.</summary>
+    public int Executors { get; init; } = 1;
 }
 
 /// <summary>The lifecycle phase of a shard on this node.</summary>
@@ -79,17 +82,32 @@ internal sealed class NodeCore
     private ShardSettings shardSettings;
     private long requestedVersion;
 
+    // The slot being worked on. An exception leaves it set.
+    private ShardSlot? entered;
+
     public NodeCore(NodeSettings settings)
     {
         this.settings = settings;
         shardSettings = settings.Shards;
         random = new Random(settings.Seed);
         commits = new NodeCommits(settings, slots, DrawPauseMs);
-        isolation = new CallIsolation(slots);
+        isolation = new CallIsolation(slots, isCoordinated: settings.Executors > 1);
     }
 
     /// <summary>The record that a shard is processing; null between records. Read it after an exception, or while the loop hangs.</summary>
     public RecordAddress? CurrentRecord => Running.Select(shard => shard.CurrentRecord).FirstOrDefault(record => record is not null);
+
+    /// <summary>The shard that the node is working on; null during node-wide work. Read it after an exception, or while the loop hangs.</summary>
+    public ShardId? CurrentShard => Running.FirstOrDefault(shard => shard.IsBusy)?.Id ?? entered?.Id;
+
+    /// <summary>Wraps an exception that this object threw, so that its message names the shard and the record concerned.</summary>
+    public Exception Attribute(Exception failure) => (failure, CurrentRecord, CurrentShard) switch
+    {
+        (RecordFailedException failed, _, { } shard) => new RecordFailedException(failed.Record, failed.InnerException!, shard),
+        (not RecordFailedException, { } record, var shard) => new RecordFailedException(record, failure, shard),
+        (_, _, { } shard) => new ShardFailedException(shard, failure),
+        _ => failure,
+    };
 
     /// <summary>The oldest configuration version that this node or any of its shards runs.</summary>
     public long ConfigurationVersion => Running.Select(shard => shard.ConfigurationVersion).Append(shardSettings.ConfigurationVersion).Min();
@@ -167,7 +185,7 @@ internal sealed class NodeCore
             case SourceOpened opened: sources.Open(opened.Opening, effects); break;
             case PositionsSeen seen: progress.Update(seen.Positions, nowMs); break;
             case LogEndsSeen seen:
-                foreach (var shard in Running) shard.UpdateEndOffsets(seen.Ends, seen.AskedMs);
+                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs);
                 break;
             case SourceClosed closed: sources.Close(closed.Partition, effects); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(returned.Call, returned.Outcome, returned.Releases, nowMs); break;
@@ -205,8 +223,11 @@ internal sealed class NodeCore
             case DeadLettersRequested ordered: CloseDeadLetters(ordered, nowMs); break;
             case StationCommandIssued ordered: Execute(ordered, nowMs, effects); break;
             case TimePassed: PassTime(nowMs, effects); break;
+            case IsolationMessage coordinated: isolation.Handle(coordinated); break;
             default: throw new ArgumentOutOfRangeException(nameof(message), message, "Unknown node message type.");
         }
+
+        entered = null;
     }
 
     // When the clock is set back, all timers move with it. Otherwise nothing would be committed until the clock had caught up.
@@ -222,14 +243,17 @@ internal sealed class NodeCore
             slot.DueMs -= back;
             slot.CheckpointMs -= back;
             slot.LoadRetryMs -= back;
-            if (slot.Phase == ShardPhase.Running) slot.Shard!.ClockSetBack(back, nowMs);
+            if (slot.Phase == ShardPhase.Running) Enter(slot).Shard!.ClockSetBack(back, nowMs);
         }
+
+        entered = null;
     }
 
     private void Finish(IReadOnlyList<CheckpointOutcome> outcomes, long nowMs, List<NodeEffect> effects)
     {
         foreach (var (slot, number, outcome) in commits.Finish(outcomes, nowMs, effects))
         {
+            Enter(slot);
             if (outcome == CheckpointOutcome.Fenced)
             {
                 Fenced(slot, nowMs, effects);
@@ -288,7 +312,7 @@ internal sealed class NodeCore
             if (slot.Phase != ShardPhase.Running) continue;
             slot.Phase = ShardPhase.Releasing;
             slot.DueMs = nowMs + settings.ReleaseLimitMs;
-            slot.Shard!.StopCalls();
+            Enter(slot).Shard!.StopCalls();
             sources.Ended(slot.Shard, effects);
         }
     }
@@ -330,6 +354,7 @@ internal sealed class NodeCore
             return;
         }
 
+        Enter(slot);
         var shard = new Shard(shardSettings, recovered, progress, nowMs);
         if (isHolding) shard.Calls.Hold();
         slot.Shard = shard;
@@ -388,12 +413,13 @@ internal sealed class NodeCore
             if (slot.Shard!.NextDueMs <= nowMs) slot.Shard.TimePassed(nowMs);
         }
 
+        entered = null;
         sources.Read(read.Run, read.Stream, nowMs);
     }
 
     // Returns the slot that requested a load; null if the shard has been given up or is being released.
     private ShardSlot? SlotOf(ShardLoad load) =>
-        slots.TryGetValue(load.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == load.Epoch ? slot : null;
+        slots.TryGetValue(load.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == load.Epoch ? Enter(slot) : null;
 
     private void ScheduleLoadRetry(LoadFailed failed, long nowMs, List<NodeEffect> effects)
     {
@@ -411,13 +437,13 @@ internal sealed class NodeCore
     private void CloseDeadLetters(DeadLettersRequested ordered, long nowMs)
     {
         if (!slots.TryGetValue(ordered.Shard, out var slot) || slot.Phase != ShardPhase.Running || slot.Shard!.Epoch != ordered.Epoch) return;
-        slot.Shard.CloseDeadLetters(ordered.Letters, ordered.State, ordered.By, nowMs);
+        Enter(slot).Shard!.CloseDeadLetters(ordered.Letters, ordered.State, ordered.By, nowMs);
     }
 
     private void Execute(StationCommandIssued ordered, long nowMs, List<NodeEffect> effects)
     {
         if (slots.TryGetValue(ordered.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == ordered.Epoch)
-            slot.Shard.Commands.Take(new StationRequest(ordered.Number, ordered.Station, ordered.Command, ordered.By), nowMs);
+            Enter(slot).Shard!.Commands.Take(new StationRequest(ordered.Number, ordered.Station, ordered.Command, ordered.By), nowMs);
         else effects.Add(new StationCommandEnded(ordered.Number, StationCommandOutcome.NotCarriedOut));
     }
 
@@ -441,6 +467,7 @@ internal sealed class NodeCore
             TakeOver(slot, effects);
         }
 
+        entered = null;
         commits.RetryIfDue(nowMs, effects);
     }
 
@@ -450,7 +477,7 @@ internal sealed class NodeCore
     {
         ObserveClock(nowMs);
         SettleSources(nowMs, effects);
-        isAnyTouched |= isolation.Settle(nowMs);
+        isAnyTouched |= isolation.Settle(nowMs, effects);
         if (isAnyTouched)
         {
             for (var index = 0; index < slots.Count; index++) SettleSlot(slots.GetValueAtIndex(index), nowMs, effects);
@@ -495,7 +522,7 @@ internal sealed class NodeCore
 
     private void SettleSlot(ShardSlot slot, long nowMs, List<NodeEffect> effects)
     {
-        if (slot.Shard is not { } shard) return;
+        if (Enter(slot).Shard is not { } shard) return;
         if (shard.AwaitedVersion > Math.Max(requestedVersion, shardSettings.ConfigurationVersion))
             effects.Add(new ReadConfiguration(requestedVersion = shard.AwaitedVersion.Value));
         isolation.Dispatch(shard, effects);
@@ -509,8 +536,11 @@ internal sealed class NodeCore
         sendable.Clear();
     }
 
+    private ShardSlot Enter(ShardSlot slot) => entered = slot;
+
     private void Touch(ShardSlot slot)
     {
+        Enter(slot);
         if (slot.IsTouched) return;
         slot.IsTouched = true;
         touched.Add(slot);
@@ -529,12 +559,14 @@ internal sealed class NodeCore
     {
         if (isAnyTouched)
         {
-            for (var index = 0; index < slots.Count; index++) slots.GetValueAtIndex(index).Refresh();
+            for (var index = 0; index < slots.Count; index++) Enter(slots.GetValueAtIndex(index)).Refresh();
         }
         else
         {
-            foreach (var slot in touched) slot.Refresh();
+            foreach (var slot in touched) Enter(slot).Refresh();
         }
+
+        entered = null;
     }
 
     private void Fenced(ShardSlot slot, long nowMs, List<NodeEffect> effects)
@@ -584,7 +616,7 @@ internal sealed class NodeCore
 
     private void Stop(ShardSlot slot, List<NodeEffect> effects)
     {
-        if (slot.Shard is not { } shard) return;
+        if (Enter(slot).Shard is not { } shard) return;
         sources.Ended(shard, effects);
         effects.Add(new AbandonShard(slot.Id, shard.Epoch));
         shard.Commands.Close(effects);

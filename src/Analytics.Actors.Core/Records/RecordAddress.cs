@@ -17,8 +17,8 @@ internal sealed class RecordCursor
 }
 
 /// <summary>A record caused a failure that cannot become a dead letter. The node stops.</summary>
-internal sealed class RecordFailedException(RecordAddress record, Exception cause)
-    : Exception($"Cannot process the record at {record}: {RecordFault.Describe(cause)}", cause)
+internal sealed class RecordFailedException(RecordAddress record, Exception cause, ShardId? shard = null)
+    : Exception($"Cannot process the record at {record}: {RecordFault.Describe(cause)}{(shard is null ? "" : $" (shard {shard})")}", cause)
 {
     public RecordAddress Record => record;
 }

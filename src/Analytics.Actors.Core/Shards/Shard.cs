@@ -102,6 +102,9 @@ internal sealed class Shard
     /// <summary>The record that the shard is processing; null between records.</summary>
     public RecordAddress? CurrentRecord => cursor.Current;
 
+    /// <summary>True during an operation that the node runs for many shards in turn. It stays true after an exception, to identify the shard.</summary>
+    public bool IsBusy { get; private set; }
+
     /// <summary>See <see cref="Deduplicator"/>.</summary>
     public TopicPartition BatchLog => repeats.BatchLog;
 
@@ -199,7 +202,12 @@ internal sealed class Shard
     private bool MayRelease => stations.IsScanned || !Calls.IsWriteAhead;
 
     /// <summary>See <see cref="PartitionCursors.Open"/>.</summary>
-    public void Open(SourceOpening opening) => logs.Open(opening);
+    public void Open(SourceOpening opening)
+    {
+        IsBusy = true;
+        logs.Open(opening);
+        IsBusy = false;
+    }
 
     /// <summary>See <see cref="PartitionCursors.Warming"/>.</summary>
     public WarmingPartitions Warming => logs.Warming;
@@ -214,7 +222,12 @@ internal sealed class Shard
     internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs) => progress.UpdateEndOffsets(ends, requestedMs);
 
     /// <summary>See <see cref="Arrivals.Take(RoutedRun, long)"/>.</summary>
-    public void Receive(RoutedRun run, long nowMs) => arrivals.Take(run, nowMs);
+    public void Receive(RoutedRun run, long nowMs)
+    {
+        IsBusy = true;
+        arrivals.Take(run, nowMs);
+        IsBusy = false;
+    }
 
     /// <summary>See <see cref="ShardMessages.Receive"/>.</summary>
     public void Receive(ShardMessage message, long nowMs) => messages.Receive(message, nowMs);
@@ -291,7 +304,9 @@ internal sealed class Shard
     /// <summary>See <see cref="CallRegister.StartIsolated"/>.</summary>
     internal void StartIsolatedCall(long nowMs)
     {
+        IsBusy = true;
         if (Calls.StartIsolated(nowMs) is Station station) stations.Track(station);
+        IsBusy = false;
     }
 
     /// <summary>Handles the end of a module call.</summary>
@@ -319,8 +334,15 @@ internal sealed class Shard
     /// <param name="release">True for the owner's last checkpoint before a graceful release.</param>
     public ShardCheckpoint TakeCheckpoint(bool release, long nowMs)
     {
+        IsBusy = true;
         if (committing is not null) throw new InvalidOperationException($"A checkpoint of shard {Id} is already in progress.");
-        if (IsOutdated) return TakeAckCheckpoint();
+        var checkpoint = IsOutdated ? TakeAckCheckpoint() : TakeChanges(release, nowMs);
+        IsBusy = false;
+        return checkpoint;
+    }
+
+    private ShardCheckpoint TakeChanges(bool release, long nowMs)
+    {
         if (release)
         {
             Handlers.Interrupt();
