@@ -49,8 +49,7 @@ internal sealed class RecordChunk
     public void Release(int records = 1)
     {
         if (records <= 0 || records > held) throw new InvalidOperationException($"Cannot release {records} records from a chunk that holds {held}.");
-        held -= records;
-        if (held > 0) return;
+        if (Interlocked.Add(ref held, -records) > 0) return;
         if (IsOverwriting) buffer.AsSpan(0, used).Fill(Released);
         BufferPool.Shared.Return(buffer);
         buffer = [];

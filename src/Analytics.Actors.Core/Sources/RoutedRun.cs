@@ -13,6 +13,9 @@ namespace Analytics.Actors.Core.Sources;
 /// </summary>
 internal sealed class RoutedRun
 {
+    /// <summary>A partition with more unread offsets has a backlog.</summary>
+    public const long BacklogOffsets = 10_000;
+
     private readonly RoutedRecord routed = new();
     private readonly List<(RecordChunk Chunk, int Records)> chunks = [];
     private readonly List<(long Offset, Origin Origin)> outputs = [];
@@ -21,7 +24,7 @@ internal sealed class RoutedRun
     // The rows of its records by shard, and where each shard's begin.
     private int[] rows = [];
     private int[] starts = [];
-    private bool isHeld;
+    private int holders;
 
     /// <summary>How its partition was opened when it was read.</summary>
     public SourceOpening Opening { get; private set; } = null!;
@@ -40,6 +43,12 @@ internal sealed class RoutedRun
     public long Bytes { get; private set; }
     public int RecordCount { get; private set; }
 
+    /// <summary>An estimate of the memory that the complete run occupies. It is never 0.</summary>
+    public long Weight => Bytes + (RecordCount * 100L) + 1;
+
+    /// <summary>The shards whose events a streamed run holds. Null if the run holds the events of all shards.</summary>
+    public ShardSet? Shards { get; private set; }
+
     /// <summary>Those that its one reader takes apart.</summary>
     public IReadOnlyList<LogRecord> Records => records;
 
@@ -47,7 +56,7 @@ internal sealed class RoutedRun
     public long Behind { get; private set; }
 
     /// <summary>More waits in the log than fresh records of other partitions should stand behind.</summary>
-    public bool HasBacklog => Behind > 10_000;
+    public bool HasBacklog => Behind > BacklogOffsets;
 
     /// <summary>Those of its records that are outputs of ours, with who wrote them: every shard remembers that, whomever they concern.</summary>
     public IReadOnlyList<(long Offset, Origin Origin)> Outputs => outputs;
@@ -79,11 +88,21 @@ internal sealed class RoutedRun
         }
     }
 
-    /// <summary>Nobody reads it any more.</summary>
+    /// <summary>True if the run holds everything that its offset range has for the shard.</summary>
+    public bool Covers(ShardId shard) => Shards?.Contains(shard.Value) ?? true;
+
+    /// <summary>Assigns the receiving node's opening to a streamed run.</summary>
+    public void Bind(SourceOpening opening) => Opening = opening;
+
+    /// <summary>Adds a holder, which must call <see cref="Release"/> once. Holders on different threads only read the run.</summary>
+    public void Retain() => Interlocked.Increment(ref holders);
+
+    /// <summary>Removes a holder. The last one frees the run's buffers.</summary>
     public void Release()
     {
-        if (!isHeld) return;
-        isHeld = false;
+        var left = Interlocked.Decrement(ref holders);
+        if (left < 0) throw new InvalidOperationException("A run was released more often than it was retained.");
+        if (left > 0) return;
         foreach (var (chunk, count) in chunks) chunk.Release(count);
         chunks.Clear();
         outputs.Clear();
@@ -95,7 +114,7 @@ internal sealed class RoutedRun
     internal void Begin(SourceOpening opening, long version, long from)
     {
         (Opening, Version, From, To) = (opening, version, from, from);
-        (Last, Bytes, RecordCount, Behind, isHeld) = (null, 0, 0, 0, true);
+        (Last, Bytes, RecordCount, Behind, Shards, holders) = (null, 0, 0, 0, null, 1);
         starts = [];
     }
 

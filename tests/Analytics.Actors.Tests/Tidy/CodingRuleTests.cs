@@ -43,6 +43,8 @@ public partial class CodingRuleTests
         ("Modules/VectorizedModule.cs", "await", "the same"),
         ("Records/Binary/BufferPool.cs", "Lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
         ("Records/Binary/BufferPool.cs", "lock", "hosts read on one thread and apply on another: buffers go to and fro between them"),
+        ("Records/RecordChunk.cs", "Interlocked", "runs that share a chunk are released on different threads"),
+        ("Sources/RoutedRun.cs", "Interlocked", "several executors read one run, and the last one frees it"),
         ("Nodes/ShardLoads.cs", "ValueTask", "the one helper on the store's port that makes messages"),
         ("Nodes/ShardLoads.cs", "async", "the same"),
         ("Nodes/ShardLoads.cs", "await", "the same"),

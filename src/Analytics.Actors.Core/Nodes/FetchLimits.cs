@@ -1,0 +1,34 @@
+namespace Analytics.Actors.Core.Nodes;
+
+/// <summary>The sizes and times that govern shared fetches and the streams between nodes. Only the simulator and tests change them.</summary>
+internal sealed record FetchLimits
+{
+    public static FetchLimits Default { get; } = new();
+
+    /// <summary>A fetch pauses when it buffers more than this for readers that are not ready.</summary>
+    public long BufferBytes { get; init; } = 1024 * 1024;
+
+    /// <summary>How long a full buffer may delay the other readers, unless all of them are working off a backlog.</summary>
+    public long WaitMs { get; init; } = 1_000;
+
+    /// <summary>In a backlog, a reader that takes this many bytes per <see cref="WaitMs"/> from all partitions together is not left behind.</summary>
+    public long ProgressBytes { get; init; } = 2 * 1024 * 1024;
+
+    /// <summary>Readers within this many offsets of each other start from one fetch.</summary>
+    public long NearOffsets { get; init; } = 20_000;
+
+    /// <summary>A partition with more unread offsets has a backlog.</summary>
+    public long BacklogOffsets { get; init; } = Sources.RoutedRun.BacklogOffsets;
+
+    /// <summary>The weight of the runs that a relay sends to one node before it needs an acknowledgement.</summary>
+    public long InFlightBytes { get; init; } = 16 * 1024 * 1024;
+
+    /// <summary>The interval between the heartbeats of relays and subscribers.</summary>
+    public long HeartbeatMs { get; init; } = 500;
+
+    /// <summary>A stream is given up after this time without a message from the other node.</summary>
+    public long SilenceMs { get; init; } = 2_000;
+
+    /// <summary>A stream is given up if the log has new records and the relay's fetch has not advanced for this time.</summary>
+    public long StallMs { get; init; } = 5_000;
+}
