@@ -87,6 +87,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>All members as this node sees them; empty while it is none.</summary>
     public IReadOnlyList<MemberView> Members => Cluster is { } cluster ? MemberView.Of(cluster) : [];
 
+    public IRelayTransport Relay => settings.Transport.Relay;
+
     /// <summary>Why this node is no member; null where it is one.</summary>
     public string? Problem { get; private set; } = "the node is starting";
 
@@ -228,7 +230,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
                     told = true;
                     List<Address> addresses =
                     [
-                        .. members.Select(member => AddressOf(member.Member.Address)), .. seeds.Select(seed => system.At(seed.Host, seed.Port)),
+                        .. members.Select(member => ClusterSystem.AddressOf(member.Member.Address)),
+                        .. seeds.Select(seed => system.At(seed.Host, seed.Port)),
                         .. await system.DiscoverAsync(PollInterval).ConfigureAwait(false),
                     ];
                     // Who asks itself founds a cluster of its own.
@@ -413,6 +416,4 @@ internal sealed class ClusterMembership : IAsyncDisposable
             cluster.Down(lost.Address);
         }
     }
-
-    private static Address AddressOf(string member) => Address.Parse(member[..member.LastIndexOf('#')]);
 }

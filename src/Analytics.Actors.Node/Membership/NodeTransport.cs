@@ -1,7 +1,5 @@
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -12,7 +10,7 @@ using Analytics.Actors.Node.Configuration;
 namespace Analytics.Actors.Node.Membership;
 
 /// <summary>
-/// The Akka.Remote transport between nodes: TCP with mutual TLS.
+/// The Akka.Remote transport between nodes: TCP with mutual TLS. Its port also accepts the connections of the <see cref="RelayTransport"/>.
 /// </summary>
 /// <remarks>
 /// Akka's DotNetty transport shuts the actor system down when an outbound TLS handshake fails (akkadotnet/akka.net pull requests 7839 and 7939).
@@ -25,13 +23,12 @@ internal sealed class NodeTransport : Transport
     private readonly TransportSetup own;
     private readonly TimeProvider time;
     private readonly TimeSpan handshakeTimeout;
-    private readonly SslStreamCertificateContext shown;
     private readonly TcpListener listener;
     private readonly Address address;
     private readonly CancellationTokenSource stopping = new();
     private int handshakes;
 
-    /// <summary>Akka makes it by its class name, with these arguments.</summary>
+    /// <summary>Akka creates the transport by its class name, with these arguments.</summary>
     public NodeTransport(ActorSystem system, Config config)
     {
         System = system;
@@ -40,7 +37,6 @@ internal sealed class NodeTransport : Transport
         own = system.Settings.Setup.Get<TransportSetup>().Value;
         time = TimeSetup.Of(system);
         handshakeTimeout = config.GetTimeSpan("tls-handshake-timeout");
-        shown = SslStreamCertificateContext.Create(own.Certificate, null, offline: true);
         MaximumPayloadBytes = own.PayloadMax;
         listener = Bind(own.Host, own.Port);
         address = new Address(SchemeIdentifier, system.Name, own.PublicHost, ((IPEndPoint)listener.LocalEndpoint).Port);
@@ -70,18 +66,12 @@ internal sealed class NodeTransport : Transport
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         using var limit = Limit();
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(remoteAddress.Host, remoteAddress.Port!.Value, limit.Token).ConfigureAwait(false);
-            var options =
-                new SslClientAuthenticationOptions { TargetHost = remoteAddress.Host, ClientCertificateContext = shown, CertificateChainPolicy = Offline() };
-            return await SecureAsync(socket, remoteAddress, stream => stream.AuthenticateAsClientAsync(options, limit.Token), limit.Token)
-                .ConfigureAwait(false);
+            return Link(await own.Tls.ConnectAsync(remoteAddress, null, limit.Token).ConfigureAwait(false), remoteAddress);
         }
-        catch (Exception failure) when (IsConnectionError(failure))
+        catch (Exception failure) when (NodeTls.IsConnectionError(failure))
         {
-            socket.Dispose();
             throw new InvalidAssociationException($"Cannot connect to {remoteAddress}: {failure.Message}");
         }
     }
@@ -93,10 +83,10 @@ internal sealed class NodeTransport : Transport
         return true;
     }
 
-    /// <summary>Several nodes on one machine: the first has the port that is usual, the others take what is free.</summary>
+    /// <summary>If several nodes run on one machine, the first takes the preferred port and the others take any free port.</summary>
     private static TcpListener Bind(string host, int port)
     {
-        // Of a name, on all: a machine may know its own as an address of the loopback.
+        // For a host name, listen on all addresses, because a machine may resolve its own name to a loopback address.
         var listener = IPAddress.TryParse(host, out var given) ? new TcpListener(given, port) : TcpListener.Create(port);
         try
         {
@@ -110,16 +100,6 @@ internal sealed class NodeTransport : Transport
         }
     }
 
-    // Whose it is counts, and that is looked up once TLS has shown that the other side has its key.
-    private static bool HasCertificate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) => certificate is not null;
-
-    // A certificate of the user's own may say where its issuer is to be found: to look there would take longer than a handshake may.
-    private static X509ChainPolicy Offline() => new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
-
-    private static bool IsConnectionError(Exception failure) =>
-        failure is IOException or SocketException or AuthenticationException or OperationCanceledException or ObjectDisposedException
-        or InvalidOperationException;
-
     private async Task AcceptAsync(Task<IAssociationEventListener> associations)
     {
         while (!stopping.IsCancellationRequested)
@@ -128,9 +108,9 @@ internal sealed class NodeTransport : Transport
             {
                 _ = HandleInboundAsync(await listener.AcceptSocketAsync(stopping.Token).ConfigureAwait(false), associations);
             }
-            catch (Exception failure) when (IsConnectionError(failure))
+            catch (Exception failure) when (NodeTls.IsConnectionError(failure))
             {
-                // No descriptor is free, or the other side was gone at once; or this node ends.
+                // No file descriptor is free, the peer has already closed the connection, or this node is stopping.
                 await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(100), time, stopping.Token)).ConfigureAwait(false);
             }
         }
@@ -143,15 +123,19 @@ internal sealed class NodeTransport : Transport
         {
             if (Interlocked.Increment(ref handshakes) > HandshakesMax) throw new IOException("Too many concurrent TLS handshakes.");
             var from = (IPEndPoint)socket.RemoteEndPoint!;
-            var options =
-                new SslServerAuthenticationOptions { ServerCertificateContext = shown, ClientCertificateRequired = true, CertificateChainPolicy = Offline() };
-            var link = await SecureAsync(socket, new Address(SchemeIdentifier, System.Name, from.Address.ToString(), from.Port),
-                stream => stream.AuthenticateAsServerAsync(options, limit.Token), limit.Token).ConfigureAwait(false);
+            var stream = await own.Tls.AcceptAsync(socket, limit.Token).ConfigureAwait(false);
+            if (stream.NegotiatedApplicationProtocol == NodeTls.RelayProtocol)
+            {
+                await own.Relay.AcceptAsync(stream, limit.Token).ConfigureAwait(false);
+                return;
+            }
+
+            var link = Link(stream, new Address(SchemeIdentifier, System.Name, from.Address.ToString(), from.Port));
             (await associations.ConfigureAwait(false)).Notify(new InboundAssociation(link));
         }
-        catch (Exception failure) when (IsConnectionError(failure))
+        catch (Exception failure) when (NodeTls.IsConnectionError(failure))
         {
-            // Whoever it was tries again, or has no business here.
+            // A cluster member connects again, and any other peer is not allowed to connect.
             socket.Dispose();
         }
         finally
@@ -167,16 +151,7 @@ internal sealed class NodeTransport : Transport
         return limit;
     }
 
-    private async Task<NodeLink> SecureAsync(Socket socket, Address remote, Func<SslStream, Task> handshake, CancellationToken limit)
-    {
-        socket.NoDelay = true;
-        var stream = new SslStream(new NetworkStream(socket, ownsSocket: true), leaveInnerStreamOpen: false, HasCertificate);
-        await handshake(stream).ConfigureAwait(false);
-        using var other = new X509Certificate2(stream.RemoteCertificate!);
-        if (!await own.IsTrustedAsync(NodeCertificate.Fingerprint(other), limit).ConfigureAwait(false))
-            throw new AuthenticationException("The peer's certificate does not belong to any node of this cluster.");
-        return new NodeLink(stream, own.PayloadMax, address, remote, time, stopping.Token);
-    }
+    private NodeLink Link(Stream stream, Address remote) => new(stream, own.PayloadMax, address, remote, time, stopping.Token);
 }
 
 /// <summary>Passes the transport the values that Akka's configuration cannot hold.</summary>
@@ -191,10 +166,10 @@ internal sealed class TransportSetup(
     /// <summary>All IPv4 and IPv6 addresses of the machine.</summary>
     public const string AnyAddress = "*";
 
-    /// <summary>As the node's options say; where they do not, others find it by the network that leads to the database and the brokers.</summary>
+    /// <summary>Applies the node's options. By default, the node advertises its address on the network that leads to the database and the brokers.</summary>
     public static TransportSetup Of(NodeOptions options, Func<string, CancellationToken, Task<bool>> knowsAsync)
     {
-        // A SQLite file is on one machine, and so is its cluster.
+        // All nodes that share a SQLite file run on one machine.
         var isAlone = options.Store.Url is null;
         var host = options.Cluster.Host ?? (isAlone ? "127.0.0.1" : AnyAddress);
         var publicHost = options.Cluster.Host
@@ -209,10 +184,12 @@ internal sealed class TransportSetup(
 
     public int Port => port;
 
-    public X509Certificate2 Certificate => certificate;
+    public X509Certificate2 Certificate { get; } = certificate;
 
-    /// <summary>The largest message of Akka's, with what it puts around ours.</summary>
+    /// <summary>The maximum size of an Akka message, including Akka's envelope.</summary>
     public int PayloadMax => recordBytesMax + (64 << 10);
 
-    public Func<string, CancellationToken, Task<bool>> IsTrustedAsync => knowsAsync;
+    public NodeTls Tls => Relay.Tls;
+
+    public RelayTransport Relay { get; } = new(new NodeTls(certificate, knowsAsync));
 }

@@ -1,0 +1,80 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+
+namespace Analytics.Actors.Node.Membership;
+
+/// <summary>Secures every connection between nodes with mutual TLS. A peer is trusted if its certificate belongs to a node of the cluster.</summary>
+/// <param name="isTrustedAsync">Returns whether the certificate with a given fingerprint belongs to a node of the cluster.</param>
+internal sealed class NodeTls(X509Certificate2 certificate, Func<string, CancellationToken, Task<bool>> isTrustedAsync)
+{
+    /// <summary>The application protocol (ALPN) of relay connections. Akka's connections on the same port request no protocol.</summary>
+    public static readonly SslApplicationProtocol RelayProtocol = new("analytics-relay");
+
+    // Created on first use, because building the certificate chain would delay the start of the node.
+    private readonly Lazy<SslStreamCertificateContext> context = new(() => SslStreamCertificateContext.Create(certificate, null, offline: true));
+
+    public static bool IsConnectionError(Exception failure) =>
+        failure is IOException or SocketException or AuthenticationException or OperationCanceledException or ObjectDisposedException
+        or InvalidOperationException;
+
+    /// <summary>Connects to the cluster port of another node.</summary>
+    /// <param name="protocol">The application protocol to request, or null for Akka's connection.</param>
+    public async Task<SslStream> ConnectAsync(Address remote, SslApplicationProtocol? protocol, CancellationToken cancellation)
+    {
+        var options = new SslClientAuthenticationOptions
+        {
+            TargetHost = remote.Host, ClientCertificateContext = context.Value, CertificateChainPolicy = Offline(),
+            ApplicationProtocols = protocol is { } requested ? [requested] : null,
+        };
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(remote.Host, remote.Port!.Value, cancellation).ConfigureAwait(false);
+            return await SecureAsync(socket, stream => stream.AuthenticateAsClientAsync(options, cancellation), cancellation).ConfigureAwait(false);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Performs the server's side of the handshake. The returned stream owns the socket.</summary>
+    public Task<SslStream> AcceptAsync(Socket socket, CancellationToken cancellation)
+    {
+        var options = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = context.Value, ClientCertificateRequired = true, CertificateChainPolicy = Offline(),
+            ApplicationProtocols = [RelayProtocol],
+        };
+        return SecureAsync(socket, stream => stream.AuthenticateAsServerAsync(options, cancellation), cancellation);
+    }
+
+    // The fingerprint is checked after the handshake, which proves that the peer has the certificate's key.
+    private static bool HasCertificate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) => certificate is not null;
+
+    // A user's certificate may name a URL of its issuer. Downloading the issuer could take longer than the handshake timeout.
+    private static X509ChainPolicy Offline() => new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+
+    private async Task<SslStream> SecureAsync(Socket socket, Func<SslStream, Task> handshake, CancellationToken cancellation)
+    {
+        socket.NoDelay = true;
+        var stream = new SslStream(new NetworkStream(socket, ownsSocket: true), leaveInnerStreamOpen: false, HasCertificate);
+        try
+        {
+            await handshake(stream).ConfigureAwait(false);
+            using var other = new X509Certificate2(stream.RemoteCertificate!);
+            return await isTrustedAsync(NodeCertificate.Fingerprint(other), cancellation).ConfigureAwait(false)
+                ? stream
+                : throw new AuthenticationException("The peer's certificate does not belong to any node of this cluster.");
+        }
+        catch
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+}
