@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Runtime;
 using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Workshop.Bench.Allocations;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -32,7 +33,7 @@ internal static class BenchNodeCommand
         while (!stop.IsCancellationRequested && await Task.Run(input.ReadLine, stop).ConfigureAwait(false) is { } line)
         {
             if (!line.StartsWith(Run, StringComparison.Ordinal)) continue;
-            var code = await runNode(line[Run.Length..], new UntilStop(input)).ConfigureAwait(false);
+            var code = await runNode(line[Run.Length..], new UntilStop(input, output)).ConfigureAwait(false);
             if (code != 0) return code;
             // What the node held is gone before the next one begins.
             GCSettings.LargeObjectHeapCompactionMode = GCLargeObjectHeapCompactionMode.CompactOnce;
@@ -44,9 +45,14 @@ internal static class BenchNodeCommand
         return 0;
     }
 
-    /// <summary>The standard input of one node. It reports end of input at the stop line.</summary>
-    private sealed class UntilStop(TextReader input) : TextReader
+    /// <summary>The standard input of one node. It reports end of input at the stop line, and answers requests for a heap reading.</summary>
+    private sealed class UntilStop(TextReader input, TextWriter output) : TextReader
     {
-        public override string? ReadLine() => input.ReadLine() is { } line && line != Stop ? line : null;
+        public override string? ReadLine()
+        {
+            var line = input.ReadLine();
+            if (line == HeapReading.Request) output.WriteLine(HeapReading.Take().ToLine());
+            return line == Stop ? null : line;
+        }
     }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using System.Text.Unicode;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
@@ -16,7 +15,7 @@ namespace Analytics.Actors.Workshop.Bench;
 internal sealed class PythonScenario : IBenchScenario
 {
     private const int DefaultRecords = 100_000, DefaultStations = 1_000, Single = 5_000;
-    private const string Topic = "BENCH-INPUT", Code = "def echo(station_id, module_input):\n    return {\"seen\": 1}\n";
+    private const string Topic = EchoWorkload.Topic;
     private const double GoalPerSecond = 40_000, GoalMs = 1;
 
     public string Name => "python";
@@ -28,10 +27,10 @@ internal sealed class PythonScenario : IBenchScenario
         var folder = Directory.CreateTempSubdirectory("analytics-python-").FullName;
         try
         {
-            await File.WriteAllTextAsync(Path.Combine(folder, "bench.py"), Code, cancellation).ConfigureAwait(false);
+            await File.WriteAllTextAsync(Path.Combine(folder, "bench.py"), EchoWorkload.Python, cancellation).ConfigureAwait(false);
             List<double> python = [], csharp = [], milliseconds = [];
             var records = options.Records ?? DefaultRecords;
-            var workload = new Inputs(options.Stations ?? DefaultStations);
+            var workload = new EchoWorkload(options.Stations ?? DefaultStations);
             await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
             progress.Report($"producing {records:#,0} records");
             var log = await broker.WriteAsync(new FreshWorkload(workload), records, cancellation).ConfigureAwait(false);
@@ -87,7 +86,7 @@ internal sealed class PythonScenario : IBenchScenario
     }
 
     // One call after the other, without a node around it.
-    private static async Task<double> SingleAsync(string folder, Inputs workload, CancellationToken cancellation)
+    private static async Task<double> SingleAsync(string folder, EchoWorkload workload, CancellationToken cancellation)
     {
         var pipeline = Path.Combine(folder, "pipeline.json");
         var echo = BenchPipelines.WithEcho(workload.Pipeline(keyed: true), Topic);
@@ -98,7 +97,7 @@ internal sealed class PythonScenario : IBenchScenario
         await using var modules = LocalModules.Load(InputFiles.Pipeline(pipeline), CodeOptions.Beside(pipeline), TextWriter.Null);
         var input = new ModuleInput("1", 0, [], new Core.Modules.DataQuality
         {
-            AvailableTopics = [Topic], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [new string('x', Inputs.Bytes)],
+            AvailableTopics = [Topic], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [new string('x', EchoWorkload.Bytes)],
         });
         List<double> took = [];
         for (var call = 0; call < Single; call++)
@@ -110,33 +109,5 @@ internal sealed class PythonScenario : IBenchScenario
 
         took.Sort();
         return took[took.Count / 2];
-    }
-
-    /// <summary>A workload whose records each produce a module input of about 1 KB.</summary>
-    private sealed class Inputs(int stations) : Workload(stations, new WorkloadOptions())
-    {
-        public const int Bytes = 800;
-
-        public override string Name => "inputs";
-
-        public override IReadOnlyList<string> Topics { get; } = [Topic];
-
-        public override WorkloadRecord At(long number)
-        {
-            var station = (int)(number % Stations);
-            Utf8.TryWrite(Text, CultureInfo.InvariantCulture, $$"""{"stationId":"{{StationNumber(station)}}","values":[0""", out var length);
-            for (var value = 1; length < Bytes; value++)
-            {
-                var drawn = new decimal((int)(Draw(number, value) % 99_000), 0, 0, false, 2);
-                Utf8.TryWrite(Text.AsSpan(length), CultureInfo.InvariantCulture, $",{drawn}", out var written);
-                length += written;
-            }
-
-            "]}"u8.CopyTo(Text.AsSpan(length));
-            return Record(Topic, StationId(station), Options.StartMs + number, Text[..(length + 2)]);
-        }
-
-        public override string Pipeline(bool keyed) =>
-            $$"""{ "topics": { "{{Topic}}": { "start": "earliest", "keyed": {{(keyed ? "true" : "false")}}, "fields": ["stationId", "values"] } } }""";
     }
 }
