@@ -23,7 +23,7 @@ internal sealed class EmbeddedTopics : IBenchTopics
     public static async Task<EmbeddedTopics> StartAsync(CancellationToken cancellation)
     {
         const string announced = "bootstrap: ";
-        var process = BenchProcess.Start("broker", "--brokers", "1", "--shards", "64", "--partitions", "64");
+        var process = BenchProcess.Start("broker", "--brokers", "1", "--port", "0", "--shards", "64", "--partitions", "64");
         try
         {
             var line = await process.RequestAsync(null, line => line.StartsWith(announced, StringComparison.Ordinal),
