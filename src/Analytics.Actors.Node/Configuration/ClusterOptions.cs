@@ -16,6 +16,9 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
 
     public static readonly ClusterOptions Default = new(null, DefaultPort, [], null, null);
 
+    /// <summary>Whether the node shares the fetching of source partitions with the other nodes. If false, it fetches all of them from Kafka.</summary>
+    public bool Relay { get; init; } = true;
+
     internal static ClusterOptions Read(ConfigurationObject section)
     {
         var certificate = section.Find("certificate")?.Text("the PEM file of the certificate that the node presents to other nodes", lengthMax: 4096);
@@ -24,7 +27,10 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
         if (certificate is null && key is not null) section.ReportMissing("certificate", "must be the PEM file of the certificate that matches \"key\"");
         return new ClusterOptions(
             section.Find("host")?.Text("an address of this machine that the other nodes can reach", lengthMax: 253),
-            (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key);
+            (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key)
+        {
+            Relay = section.Find("relay")?.Flag() ?? true,
+        };
     }
 
     internal IEnumerable<(string Path, string Value)> Describe()
@@ -34,6 +40,7 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
         if (Seeds.Count > 0) yield return ("cluster.seeds", string.Join(',', Seeds.Select(seed => $"{seed.Host}:{seed.Port}")));
         if (Certificate is not null) yield return ("cluster.certificate", Certificate);
         if (Key is not null) yield return ("cluster.key", Key);
+        if (!Relay) yield return ("cluster.relay", "false");
     }
 
     private static IReadOnlyList<DnsEndPoint> ReadSeeds(ConfigurationValue? value)
