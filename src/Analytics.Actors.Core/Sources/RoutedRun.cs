@@ -21,25 +21,26 @@ internal sealed class RoutedRun
     private readonly List<(long Offset, Origin Origin)> outputs = [];
     private readonly List<LogRecord> records = [];
 
-    // The rows of its records by shard, and where each shard's begin.
+    // The row numbers grouped by shard, and the start of each shard's group.
     private int[] rows = [];
     private int[] starts = [];
     private int holders;
+    private ReadOnlyMemory<byte> lastValue;
 
-    /// <summary>How its partition was opened when it was read.</summary>
+    /// <summary>The opening with which the partition was read. A streamed run has none until <see cref="Bind"/>.</summary>
     public SourceOpening Opening { get; private set; } = null!;
 
     public TopicPartition Partition => Opening.Partition;
     public long From { get; private set; }
     public long To { get; private set; }
 
-    /// <summary>The version of the configuration by which all of it was taken apart.</summary>
+    /// <summary>The configuration version with which all records of the run were split.</summary>
     public long Version { get; private set; }
 
     /// <summary>The last record before <see cref="To"/>; null where the run has none.</summary>
     public RecordDigest? Last { get; private set; }
 
-    /// <summary>Of the records' values.</summary>
+    /// <summary>The total size of the records' values. A streamed run reports the size of the original run.</summary>
     public long Bytes { get; private set; }
     public int RecordCount { get; private set; }
 
@@ -49,33 +50,33 @@ internal sealed class RoutedRun
     /// <summary>The shards whose events a streamed run holds. Null if the run holds the events of all shards.</summary>
     public ShardSet? Shards { get; private set; }
 
-    /// <summary>Those that its one reader takes apart.</summary>
+    /// <summary>The unparsed records of a keyed partition, which its only reader splits.</summary>
     public IReadOnlyList<LogRecord> Records => records;
 
-    /// <summary>Offsets that the log held behind it when it was read.</summary>
+    /// <summary>The number of offsets that followed the run in the log when it was read.</summary>
     public long Behind { get; private set; }
 
-    /// <summary>More waits in the log than fresh records of other partitions should stand behind.</summary>
+    /// <summary>True if so many records are unread that new records of other partitions should have priority.</summary>
     public bool HasBacklog => Behind > BacklogOffsets;
 
-    /// <summary>Those of its records that are outputs of ours, with who wrote them: every shard remembers that, whomever they concern.</summary>
+    /// <summary>The records that are outputs of a pipeline, with their origins. Every shard records these origins, even without an event.</summary>
     public IReadOnlyList<(long Offset, Origin Origin)> Outputs => outputs;
 
     public RoutedEvents Events => routed.Events;
 
-    /// <summary>Openings of batches, each with the shard whose they are, by offset.</summary>
+    /// <summary>The batch manifests, each with the shard that owns the batches, ordered by offset.</summary>
     public IReadOnlyList<(int Shard, Manifest Manifest)> Manifests => routed.Manifests;
 
-    /// <summary>Which rows of <see cref="RoutedEvents.Records"/> are a shard's, by offset.</summary>
-    public ReadOnlySpan<int> RowsOf(int shard) => starts.Length == 0 ? [] : rows.AsSpan(starts[shard], starts[shard + 1] - starts[shard]);
+    /// <summary>Returns a shard's row numbers in <see cref="RoutedEvents.Records"/>, ordered by offset.</summary>
+    public ReadOnlySpan<int> RowsOf(int shard) => shard + 1 >= starts.Length ? [] : rows.AsSpan(starts[shard], starts[shard + 1] - starts[shard]);
 
-    /// <summary>Gives what its records say to the shards that run here the trace context in which it goes on.</summary>
-    /// <param name="goOn">Makes that context, for a record's offset, timestamp and own context; null: none.</param>
-    public void Trace(Func<ShardId, bool> isHere, Func<long, long, string?, string?> goOn)
+    /// <summary>Sets the trace context of the rows of this node's shards. It changes the run, so call it before the run is shared.</summary>
+    /// <param name="continueTrace">Returns the context for a record's offset, timestamp and own context, or null for no trace.</param>
+    public void Trace(Func<ShardId, bool> isHere, Func<long, long, string?, string?> continueTrace)
     {
         foreach (ref var record in CollectionsMarshal.AsSpan(records))
         {
-            var context = goOn(record.Offset, record.TimestampMs, record.TraceParent);
+            var context = continueTrace(record.Offset, record.TimestampMs, record.TraceParent);
             if (context != record.TraceParent) record = record with { TraceParent = context };
         }
 
@@ -83,7 +84,7 @@ internal sealed class RoutedRun
         foreach (ref var row in Events.Records.Span)
         {
             if (!isHere(new ShardId(row.Shard))) continue;
-            if (row.Offset != offset) (offset, shared) = (row.Offset, goOn(row.Offset, row.TimestampMs, row.TraceParent));
+            if (row.Offset != offset) (offset, shared) = (row.Offset, continueTrace(row.Offset, row.TimestampMs, row.TraceParent));
             row.TraceParent = shared;
         }
     }
@@ -127,7 +128,7 @@ internal sealed class RoutedRun
         RecordCount++;
     }
 
-    /// <summary>Adds records that its one reader takes apart.</summary>
+    /// <summary>Adds the records of a keyed partition without splitting them.</summary>
     internal void Add(IReadOnlyList<LogRecord> read)
     {
         records.AddRange(read);
@@ -141,7 +142,7 @@ internal sealed class RoutedRun
         RecordCount = records.Count;
     }
 
-    // Records that were read together mostly lie in one.
+    // Records that were fetched together usually share one chunk.
     private void Hold(in LogRecord record)
     {
         if (record.Chunk is not { } chunk) return;
@@ -164,14 +165,30 @@ internal sealed class RoutedRun
         if (isOutput) outputs.Add((record.Offset, origin));
     }
 
-    private ReadOnlyMemory<byte> lastValue;
+    internal void AddStreamed(int shard, Manifest manifest) => routed.Manifests.Add((shard, manifest));
 
-    /// <summary>Nothing is added any more.</summary>
+    internal void AddStreamed(long offset, Origin origin) => outputs.Add((offset, origin));
+
+    /// <summary>Completes a run whose tables <see cref="RunDecoder"/> has filled. The run takes over one record of the chunk.</summary>
+    internal void EndStreamed(in StreamedRunHeader header, ShardSet shards, RecordChunk? chunk)
+    {
+        Begin(null!, header.Version, header.From);
+        (To, Last, Behind, Bytes, RecordCount, Shards) = (header.To, header.Last, header.Behind, header.Bytes, header.RecordCount, shards);
+        if (chunk is not null) chunks.Add((chunk, 1));
+        IndexRows(shards.Ids is [.., var highest] ? highest + 1 : 0);
+    }
+
+    /// <summary>Completes the run. Afterwards only <see cref="Trace"/> changes it, before any shard receives it.</summary>
     internal void End(long to, long behind, int shards)
     {
         if (Last is { } last) Last = RecordDigest.Of(last.TimestampMs, lastValue.Span);
         lastValue = default;
         (To, Behind) = (Math.Max(To, to), behind);
+        IndexRows(shards);
+    }
+
+    private void IndexRows(int shards)
+    {
         if (Events.Records.Count == 0) return;
         starts = new int[shards + 1];
         foreach (ref readonly var record in Events.Records.Span) starts[record.Shard + 1]++;
