@@ -21,8 +21,12 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         Nodes,
     }
 
+    private readonly CommitQueue commitQueue;
     private string storeId = "";
     private int shardCount;
+
+    /// <param name="parallelCommits">The maximum number of checkpoint transactions that may run at the same time.</param>
+    protected CheckpointStore(int parallelCommits = 1) => commitQueue = new CommitQueue(parallelCommits, WriteCheckpointsAsync);
 
     public async ValueTask<StoreIdentity> OpenAsync(string group, int shardCount, CancellationToken cancellation)
     {
@@ -48,9 +52,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         if (checkpoints.Count == 0) return [];
         ShardCheckpoint.RequireOnePerShard(checkpoints);
         foreach (var checkpoint in checkpoints) RequireShard(checkpoint.Shard);
-        return await WriteAsync(
-            WriteKind.Checkpoints, session => CheckpointWriter.WriteAsync(session, checkpoints), cancellation,
-            commits: outcomes => outcomes.Contains(CheckpointOutcome.Committed)).ConfigureAwait(false);
+        return await commitQueue.CommitAsync(checkpoints, cancellation).ConfigureAwait(false);
     }
 
     public ValueTask<IReadOnlyList<EntityState>> ReadEntitiesAsync(
@@ -122,6 +124,10 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     /// <summary>Waits for the operations in progress, then closes the database connections.</summary>
     public abstract ValueTask DisposeAsync();
+
+    private Task<CheckpointOutcome[]> WriteCheckpointsAsync(IReadOnlyList<ShardCheckpoint> checkpoints) => WriteAsync(
+        WriteKind.Checkpoints, session => CheckpointWriter.WriteAsync(session, checkpoints), CancellationToken.None,
+        commits: outcomes => outcomes.Contains(CheckpointOutcome.Committed));
 
     private async ValueTask<(Epoch Epoch, bool ReleasedInOrder)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner)
     {

@@ -21,6 +21,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
     private bool disposed;
 
     public PostgreSqlCheckpointStore(PostgreSqlAddress address, PostgreSqlStoreOptions? options = null)
+        : base((options ?? new PostgreSqlStoreOptions()).ParallelCommits)
     {
         this.address = address;
         this.options = options ?? new PostgreSqlStoreOptions();
@@ -96,7 +97,9 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         try
         {
             var places = turn switch { WriteKind.Checkpoints => committing, WriteKind.Nodes => registering, _ => others };
-            return await Use(places, (_, session) => session.WriteAsync(work, commits), cancellation).ConfigureAwait(false);
+            // A parallel checkpoint borrows an idle connection, but never queues behind reads.
+            var isBorrowed = turn == WriteKind.Checkpoints && committing.CurrentCount == 0 && others.Wait(0, CancellationToken.None);
+            return await Use(isBorrowed ? others : places, (_, session) => session.WriteAsync(work, commits), cancellation, isBorrowed).ConfigureAwait(false);
         }
         catch (StoreUnavailableException failure)
             when (turn == WriteKind.Takeover && failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable })
@@ -107,9 +110,10 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         }
     }
 
-    private async Task<T> Use<T>(SemaphoreSlim places, Func<NpgsqlConnection, PostgreSqlSession, Task<T>> work, CancellationToken cancellation)
+    private async Task<T> Use<T>(
+        SemaphoreSlim places, Func<NpgsqlConnection, PostgreSqlSession, Task<T>> work, CancellationToken cancellation, bool isAcquired = false)
     {
-        await places.WaitAsync(cancellation).ConfigureAwait(false);
+        if (!isAcquired) await places.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             ObjectDisposedException.ThrowIf(disposed, this);

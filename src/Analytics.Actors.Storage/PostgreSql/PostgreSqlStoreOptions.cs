@@ -16,6 +16,9 @@ internal sealed record PostgreSqlStoreOptions
     /// </summary>
     public TimeSpan LockTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Connections of one node: one commits, the others take over and read.</summary>
+    /// <summary>The connections of one node, apart from the one for its heartbeat and lease. One of them is reserved for checkpoints.</summary>
     public int Connections { get; init; } = 8;
+
+    /// <summary>Parallel checkpoints may use half of the connections. The other half stays available for loads, takeovers and queries.</summary>
+    public int ParallelCommits => Connections / 2;
 }
