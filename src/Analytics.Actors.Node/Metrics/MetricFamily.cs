@@ -14,14 +14,15 @@ internal readonly record struct MetricSum(string[] Labels, long Count, double Su
 /// </summary>
 internal sealed class MetricFamily
 {
-    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], Series> series = new(LabelComparer.Instance);
-    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], Series>.AlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>> byLabels;
+    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], MetricSeries> series = new(LabelComparer.Instance);
+    private readonly ConcurrentDictionary<KeyValuePair<string, object?>[], MetricSeries>.AlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>>
+        byLabels;
     private readonly Instrument instrument;
     private readonly string type;
     private readonly double[]? bounds;
 
     // Measurements of one series come in runs.
-    private Series? last;
+    private MetricSeries? last;
 
     public MetricFamily(Instrument instrument)
     {
@@ -50,28 +51,22 @@ internal sealed class MetricFamily
         var one = last;
         if (one is null || !LabelComparer.Instance.Equals(labels, one.Labels))
         {
-            if (!byLabels.TryGetValue(labels, out one)) one = series.GetOrAdd(labels.ToArray(), all => new Series(all, bounds?.Length ?? 0));
+            if (!byLabels.TryGetValue(labels, out one)) one = series.GetOrAdd(labels.ToArray(), static (all, family) => family.Create(all), this);
             if (!instrument.IsObservable) last = one;
         }
 
-        lock (one)
-        {
-            one.Value = type == "gauge" ? value : one.Value + value;
-            if (bounds is null) return;
-            // A bound belongs to its bucket.
-            var bucket = 0;
-            while (bucket < bounds.Length && value > bounds[bucket]) bucket++;
-            one.Counts[bucket]++;
-        }
+        if (type == "gauge") one.Set(value);
+        else one.Add(value, BucketOf(value));
     }
 
     public IReadOnlyList<MetricSum> Sums()
     {
         return [.. series.ToArray().Select(entry => SumOf(entry.Key, entry.Value))];
 
-        MetricSum SumOf(KeyValuePair<string, object?>[] labels, Series one)
+        MetricSum SumOf(KeyValuePair<string, object?>[] labels, MetricSeries one)
         {
-            lock (one) return new([.. labels.Select(label => $"{label.Value}")], bounds is null ? (long)one.Value : one.Counts.Sum(), one.Value);
+            var (value, counts) = one.Read();
+            return new([.. labels.Select(label => $"{label.Value}")], bounds is null ? (long)value : counts.Sum(), value);
         }
     }
 
@@ -83,32 +78,30 @@ internal sealed class MetricFamily
         // By labels, so that two renderings of the same numbers are the same text.
         foreach (var (labels, one) in series.ToArray().OrderBy(entry => string.Join('\u001f', entry.Key.Select(label => label.Value)), StringComparer.Ordinal))
         {
-            lock (one)
+            var (value, counts) = one.Read();
+            long cumulative = 0;
+            for (var i = 0; i <= bounds?.Length; i++)
             {
-                long cumulative = 0;
-                for (var i = 0; i <= bounds?.Length; i++)
-                {
-                    cumulative += one.Counts[i];
-                    PrometheusText.WriteSample(text, name, "_bucket", labels, i < bounds.Length ? PrometheusText.Number(bounds[i]) : "+Inf", cumulative);
-                }
-
-                PrometheusText.WriteSample(text, name, bounds is null ? "" : "_sum", labels, null, one.Value);
-                if (bounds is not null) PrometheusText.WriteSample(text, name, "_count", labels, null, cumulative);
+                cumulative += counts[i];
+                PrometheusText.WriteSample(text, name, "_bucket", labels, i < bounds.Length ? PrometheusText.Number(bounds[i]) : "+Inf", cumulative);
             }
+
+            PrometheusText.WriteSample(text, name, bounds is null ? "" : "_sum", labels, null, value);
+            if (bounds is not null) PrometheusText.WriteSample(text, name, "_count", labels, null, cumulative);
         }
     }
 
+    // A bound belongs to its bucket.
+    private int BucketOf(double value)
+    {
+        var bucket = 0;
+        while (bucket < bounds?.Length && value > bounds[bucket]) bucket++;
+        return bucket;
+    }
+
+    private MetricSeries Create(KeyValuePair<string, object?>[] labels) =>
+        new(labels, (bounds?.Length ?? 0) + 1, isStriped: type != "gauge" && !instrument.IsObservable);
+
     private static IReadOnlyList<T> Buckets<T>(InstrumentAdvice<T>? advice) where T : struct =>
         advice?.HistogramBucketBoundaries ?? throw new ArgumentException("A histogram must specify its bucket boundaries.");
-
-    private sealed class Series(KeyValuePair<string, object?>[] labels, int bounds)
-    {
-        public readonly KeyValuePair<string, object?>[] Labels = labels;
-
-        /// <summary>Measurements per bucket, not yet added up; the last one is for those above every bound.</summary>
-        public readonly long[] Counts = new long[bounds + 1];
-
-        /// <summary>Of a gauge the last measurement, else the sum of all.</summary>
-        public double Value;
-    }
 }

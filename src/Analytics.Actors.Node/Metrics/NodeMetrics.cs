@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using System.Runtime.CompilerServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Positions;
@@ -40,11 +41,11 @@ internal sealed class NodeMetrics : IDisposable
     private readonly ConcurrentDictionary<ShardId, long> stations = [];
     private readonly ConcurrentDictionary<(ShardId Shard, string Topic), long> windowBytes = [];
     private readonly ConcurrentDictionary<TopicPartition, long> lags = [];
-    private long warmRecords;
+    private long warmRecords, outcomes, batchesOpened;
     private readonly ConcurrentDictionary<TopicPartition, string> stoppedPartitions = [];
     private readonly ConcurrentDictionary<TopicPartition, long> misplaced = [];
     private readonly ConcurrentDictionary<(string Module, bool TimedOut), long> batches = [];
-    private readonly ConcurrentDictionary<string, long> uploads = [];
+    private readonly ConcurrentDictionary<string, StrongBox<long>> uploads = [];
 
     public NodeMetrics()
     {
@@ -163,7 +164,7 @@ internal sealed class NodeMetrics : IDisposable
     public IReadOnlyDictionary<string, double> CallSecondsByModule =>
         Text.Sums(callSeconds).GroupBy(series => series.Labels[0]).ToDictionary(module => module.Key, module => module.Sum(series => series.Sum));
 
-    public IReadOnlyDictionary<string, long> UploadsByTopic => uploads.ToArray().ToDictionary();
+    public IReadOnlyDictionary<string, long> UploadsByTopic => uploads.ToDictionary(topic => topic.Key, topic => Interlocked.Read(ref topic.Value.Value));
 
     public IReadOnlyDictionary<string, long> DeadLettersByReason => CountBy(deadLetters, labels => labels[1]);
 
@@ -176,8 +177,8 @@ internal sealed class NodeMetrics : IDisposable
     /// <summary>Partitions that are not read until an operator decides, with the reason.</summary>
     public IReadOnlyDictionary<TopicPartition, string> StoppedPartitions => stoppedPartitions;
 
-    public long Outcomes { get; set; }
-    public long BatchesOpened { get; set; }
+    public long Outcomes => Interlocked.Read(ref outcomes);
+    public long BatchesOpened => Interlocked.Read(ref batchesOpened);
     public long BatchesCompleted => batches.Sum(ended => ended.Key.TimedOut ? 0 : ended.Value);
     public long BatchesTimedOut => batches.Sum(ended => ended.Key.TimedOut ? ended.Value : 0);
     public long Missing => Count(missingRecords);
@@ -231,7 +232,11 @@ internal sealed class NodeMetrics : IDisposable
 
     public void RecordMisplaced(TopicPartition partition) => misplaced.AddOrUpdate(partition, 1, static (_, count) => count + 1);
 
-    public void Uploaded(string topic) => uploads.AddOrUpdate(topic, 1, static (_, count) => count + 1);
+    public void Uploaded(string topic) => Interlocked.Increment(ref uploads.GetOrAdd(topic, static _ => new StrongBox<long>()).Value);
+
+    public void OutcomesAccepted(int count) => Interlocked.Add(ref outcomes, count);
+
+    public void BatchOpened() => Interlocked.Increment(ref batchesOpened);
 
     /// <summary>An input was put together for a call.</summary>
     public void InputAssembled(string module, DataQuality quality)

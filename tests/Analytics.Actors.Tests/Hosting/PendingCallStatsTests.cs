@@ -45,9 +45,9 @@ public class PendingCallStatsTests
         hour.Fetched(begin, 5);
         hour.Fetched(begin + 1_000, 2);
         hour.DeadLettered(begin + 2_000);
-        hour.CallEnded(begin + 3_000, CallOutcomeKind.Error, isFinal: false, 10);
-        hour.CallEnded(begin + 4_000, CallOutcomeKind.Result, isFinal: true, 30);
-        hour.CallEnded(begin + 5_000, CallOutcomeKind.Nothing, isFinal: true, 20);
+        hour.Add(begin + 3_000, default(HistoryBucket).WithCall(CallOutcomeKind.Error, isFinal: false, 10));
+        hour.Add(begin + 4_000, default(HistoryBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 30));
+        hour.Add(begin + 5_000, default(HistoryBucket).WithCall(CallOutcomeKind.Nothing, isFinal: true, 20));
         hour.Fetched(begin + 600_000, 1);
         var first = new HistoryBucket(begin, 7, 2, 1, 1, 1, 50, 30);
         var second = new HistoryBucket(begin + 600_000, 1, 0, 0, 0, 0, 0, 0);
@@ -75,5 +75,5 @@ public class PendingCallStatsTests
         hour.SilentSince(lastMs + 8 * 60_000).ShouldBeNull();
     }
 
-    private static void Answer(HourHistory hour, long atMs) => hour.CallEnded(atMs, CallOutcomeKind.Result, isFinal: true, 0);
+    private static void Answer(HourHistory hour, long atMs) => hour.Add(atMs, default(HistoryBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 0));
 }

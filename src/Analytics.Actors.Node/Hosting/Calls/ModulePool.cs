@@ -6,8 +6,8 @@ using Analytics.Actors.Node.Workers;
 namespace Analytics.Actors.Node.Hosting.Calls;
 
 /// <summary>
-/// Runs module calls outside the shard thread. Each module has an executor: its own worker processes or the threads of its pool. Outcomes and call
-/// counts are handled the same way for all executors.
+/// Runs module calls outside the threads of the shard executors, which all share this pool. Each module has a call executor: its own worker processes
+/// or the threads of its pool. Outcomes and call counts are handled the same way for all of them.
 /// </summary>
 internal sealed class ModulePool : IDisposable
 {
@@ -18,6 +18,7 @@ internal sealed class ModulePool : IDisposable
     private readonly Action<string, TimeSpan, CallOutcomeKind>? finished;
     private readonly TimeProvider time;
     private readonly Action<ModuleCall, CallReport> onCompleted;
+    private readonly CallGatherer? gatherer;
     private volatile IReadOnlyDictionary<string, IModule> modules;
     private IReadOnlyList<ICallExecutor> executors;
     private bool isDisposed;
@@ -25,18 +26,21 @@ internal sealed class ModulePool : IDisposable
     /// <param name="limits">The maximum concurrent calls per pool. An unlisted pool uses the limit of "default".</param>
     /// <param name="report">Receives the outcomes. It runs on the executors' threads and blocks them while it runs.</param>
     /// <param name="finished">Receives the module, duration and outcome of each call.</param>
+    /// <param name="areShardsIdle">Set if the node has several shard executors. Returns true if none of them has work.</param>
     public ModulePool(
         IReadOnlyDictionary<string, IModule> modules, IReadOnlyDictionary<string, int> limits,
-        Action<NodeMessage> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null)
+        Action<NodeMessage> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null, Func<bool>? areShardsIdle = null)
     {
         (this.modules, this.limits, this.report, this.finished, this.time) = (modules, limits, report, finished, time ?? TimeProvider.System);
         onCompleted = OnCompleted;
+        gatherer = areShardsIdle is null ? null : new CallGatherer(Start, areShardsIdle, this.time);
         executors = [.. ExecutorsOf(modules)];
     }
 
     /// <summary>Replaces the modules for all calls that start afterwards.</summary>
     public void Use(IReadOnlyDictionary<string, IModule> others)
     {
+        gatherer?.Flush();
         lock (gate)
         {
             modules = others;
@@ -67,6 +71,7 @@ internal sealed class ModulePool : IDisposable
                 foreach (var (module, count) in place.Waiting) Add(module, 0, count);
             }
 
+            foreach (var (module, count) in gatherer?.Waiting ?? []) Add(module, 0, count);
             return load;
 
             void Add(string module, int running, int waiting) =>
@@ -77,18 +82,28 @@ internal sealed class ModulePool : IDisposable
     /// <summary>Starts the calls, preserving their order within each module.</summary>
     public void Begin(IReadOnlyList<ModuleCall> calls)
     {
-        foreach (var ofModule in calls.GroupBy(call => call.Module.Name)) ExecutorOf(ofModule.First().Module)?.Enqueue([.. ofModule], onCompleted);
+        foreach (var ofModule in calls.GroupBy(call => call.Module.Name))
+        {
+            if (gatherer is not null && ofModule.First().Module is { MaxStations: > 1 } vectorized) gatherer.Add(vectorized, ofModule);
+            else Start([.. ofModule]);
+        }
     }
+
+    /// <summary>Signals that a shard executor has run out of work. See <see cref="CallGatherer"/>.</summary>
+    public void ShardsIdle() => gatherer?.ExecutorIdle();
 
     /// <summary>Cancels a shard's calls. Queued calls are dropped, and running calls receive a cancellation request.</summary>
     public void Cancel(Core.ShardId shard, Core.Epoch epoch)
     {
-        foreach (var place in Executors()) place.Drop(call => call.Id.Shard == shard && call.Id.Epoch == epoch);
+        Predicate<ModuleCall> isOfShard = call => call.Id.Shard == shard && call.Id.Epoch == epoch;
+        gatherer?.Drop(isOfShard);
+        foreach (var place in Executors()) place.Drop(isOfShard);
     }
 
     /// <summary>Stops the thread pools. Worker processes stop when their modules are disposed.</summary>
     public void Dispose()
     {
+        gatherer?.Dispose();
         lock (gate) isDisposed = true;
         foreach (var pool in pools.Values) pool.Dispose();
     }
@@ -100,6 +115,8 @@ internal sealed class ModulePool : IDisposable
     {
         lock (gate) return executors;
     }
+
+    private void Start(IReadOnlyList<ModuleCall> ofOneModule) => ExecutorOf(ofOneModule[0].Module)?.Enqueue(ofOneModule, onCompleted);
 
     // Returns null after disposal, when no call may start.
     private ICallExecutor? ExecutorOf(ModuleConfiguration module)

@@ -9,7 +9,22 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// <param name="WaitedMs">The total time from a complete input to its outcome.</param>
 /// <param name="LongestMs">The longest time from a complete input to its outcome.</param>
 internal readonly record struct HistoryBucket(
-    long StartMs, long Records, long Answers, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs);
+    long StartMs, long Records, long Answers, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs)
+{
+    /// <summary>Returns these counters with one more call attempt.</summary>
+    /// <param name="isFinal">False for an error that is retried.</param>
+    public HistoryBucket WithCall(CallOutcomeKind outcome, bool isFinal, long waitedMs)
+    {
+        var counted = outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing ? this : this with { Errors = Errors + 1 };
+        return !isFinal ? counted : counted with
+        {
+            Answers = Answers + 1,
+            Results = Results + (outcome == CallOutcomeKind.Result ? 1 : 0),
+            WaitedMs = WaitedMs + waitedMs,
+            LongestMs = Math.Max(LongestMs, waitedMs),
+        };
+    }
+}
 
 /// <summary>A time series of the node's activity in the last hour, in fixed buckets. This type is thread-safe.</summary>
 internal sealed class HourHistory
@@ -22,39 +37,19 @@ internal sealed class HourHistory
     private readonly Lock gate = new();
     private long sinceMs;
 
-    public void Fetched(long nowMs, int records)
-    {
-        lock (gate)
-        {
-            ref var step = ref At(nowMs);
-            step = step with { Records = step.Records + records };
-        }
-    }
+    public void Fetched(long nowMs, int records) => Add(nowMs, new HistoryBucket { Records = records });
 
-    public void DeadLettered(long nowMs)
-    {
-        lock (gate)
-        {
-            ref var step = ref At(nowMs);
-            step = step with { DeadLetters = step.DeadLetters + 1 };
-        }
-    }
+    public void DeadLettered(long nowMs) => Add(nowMs, new HistoryBucket { DeadLetters = 1 });
 
-    /// <param name="isFinal">The answer; false: an error that is tried again.</param>
-    public void CallEnded(long nowMs, CallOutcomeKind outcome, bool isFinal, long waitedMs)
+    /// <summary>Adds counters to the current bucket.</summary>
+    public void Add(long nowMs, in HistoryBucket more)
     {
         lock (gate)
         {
             ref var step = ref At(nowMs);
-            if (outcome is not (CallOutcomeKind.Result or CallOutcomeKind.Nothing)) step = step with { Errors = step.Errors + 1 };
-            if (!isFinal) return;
-            step = step with
-            {
-                Answers = step.Answers + 1,
-                Results = step.Results + (outcome == CallOutcomeKind.Result ? 1 : 0),
-                WaitedMs = step.WaitedMs + waitedMs,
-                LongestMs = Math.Max(step.LongestMs, waitedMs),
-            };
+            step = new HistoryBucket(
+                step.StartMs, step.Records + more.Records, step.Answers + more.Answers, step.Results + more.Results, step.Errors + more.Errors,
+                step.DeadLetters + more.DeadLetters, step.WaitedMs + more.WaitedMs, Math.Max(step.LongestMs, more.LongestMs));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
@@ -27,10 +28,10 @@ internal sealed class NodeObserver : IDisposable
     private readonly ILogger logger;
     private readonly string node;
     private readonly TimeProvider time;
-    private readonly Dictionary<string, long> misplacedLogMs = new(StringComparer.Ordinal);
-
-    private readonly HashSet<string> warnedOfErasing = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, long> misplacedLogMs = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> warnedOfErasing = new(StringComparer.Ordinal);
     private readonly WarningLog warnings;
+    private string? storeFailure;
 
     // By module: the modules that it depends on, and their output topics.
     private volatile Dictionary<string, IReadOnlyList<(string Module, string Topic)>> dependencies;
@@ -87,34 +88,38 @@ internal sealed class NodeObserver : IDisposable
 
     public ReadRates Sources { get; }
 
-    /// <summary>Why the store did not do its last work; null while it does.</summary>
-    public string? StoreFailure { get; private set; }
+    /// <summary>Why the last store operation failed; null if it succeeded.</summary>
+    public string? StoreFailure => Volatile.Read(ref storeFailure);
 
     /// <summary>The last failure of a loop; null while all run.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Handles shard events in order. Runs on the shard thread.</summary>
+    /// <summary>Handles shard events in order. The shard executors call this concurrently.</summary>
     public void OnEvents(IReadOnlyList<ShardEvent> events, long nowMs)
     {
+        // Frequent counts are summed here, so that the executors update the shared totals only once per call of this method.
+        var (calls, outcomes) = (default(HistoryBucket), 0);
         foreach (var happened in events)
         {
             switch (happened)
             {
                 case OutcomeAccepted answered:
-                    Metrics.Outcomes++;
+                    outcomes++;
                     logger.BatchAnswer(answered.Station, answered.BatchId, answered.Module);
                     break;
                 case CallEnded ended:
+                    calls = calls.WithCall(ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));
                     OnCallEnded(ended, nowMs);
                     break;
                 case HandlerCallEnded ended:
+                    calls = calls.WithCall(ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));
                     OnHandlerCallEnded(ended, nowMs);
                     break;
                 case ForecastScored scored:
                     Metrics.Forecasts.Add(scored.Module, scored.Scores);
                     break;
                 case BatchOpened opened:
-                    Metrics.BatchesOpened++;
+                    Metrics.BatchOpened();
                     logger.BatchOpened(opened.BatchId, opened.Module, opened.Expected);
                     break;
                 case BatchCompleted completed:
@@ -179,7 +184,7 @@ internal sealed class NodeObserver : IDisposable
                     {
                         Metrics.RecordWarning(noticed.Topic, kind, count);
                         // Each shard reports it once, and the log needs it only once.
-                        if (kind != WindowWarnings.ErasedKind || warnedOfErasing.Add(noticed.Topic)) warnings.Add(noticed.Topic, kind, what, count);
+                        if (kind != WindowWarnings.ErasedKind || warnedOfErasing.TryAdd(noticed.Topic, true)) warnings.Add(noticed.Topic, kind, what, count);
                         if (noticed.Station.Length > 0 || WindowWarnings.SuggestsConfigChange(kind))
                             Issues.Add(noticed.Station, noticed.Topic, kind, WindowWarnings.Format(count, what), noticed.Notices.OtherTimeMs);
                     }
@@ -207,6 +212,9 @@ internal sealed class NodeObserver : IDisposable
                     break;
             }
         }
+
+        if (outcomes > 0) Metrics.OutcomesAccepted(outcomes);
+        if (calls != default) LastHour.Add(nowMs, calls);
     }
 
     /// <summary>An input goes to its module; a repeated attempt has the same input.</summary>
@@ -246,7 +254,7 @@ internal sealed class NodeObserver : IDisposable
 
     public void Committed(IReadOnlyList<ShardCheckpoint> checkpoints, IReadOnlyList<CheckpointOutcome> outcomes, TimeSpan elapsed)
     {
-        StoreFailure = null;
+        storeFailure = null;
         var bytes = 0L;
         foreach (var checkpoint in checkpoints)
         {
@@ -265,16 +273,15 @@ internal sealed class NodeObserver : IDisposable
     public void CommitFailed(CheckpointFailure failure, string reason)
     {
         Metrics.CheckpointFailed(failure);
-        // Tried again every second, it would leave no room for other problems.
-        if (reason == StoreFailure) return;
-        StoreFailure = reason;
+        // Every executor retries every second, and the repeats would displace all other problems.
+        if (Interlocked.Exchange(ref storeFailure, reason) == reason) return;
         AddProblem("store", "",
             failure == CheckpointFailure.Unavailable ? $"A checkpoint failed: {reason}" : $"A checkpoint may or may not have been committed: {reason}");
     }
 
     public void TookOver(ShardId shard, string? failure)
     {
-        StoreFailure = failure;
+        storeFailure = failure;
         if (failure is not null) AddProblem("store", "", $"Cannot take over shard {shard}: {failure}");
     }
 
@@ -314,8 +321,10 @@ internal sealed class NodeObserver : IDisposable
     private void LogMisplaced(RecordMisplaced record, long nowMs)
     {
         var topic = record.Partition.Topic;
-        if (misplacedLogMs.TryGetValue(topic, out var toldMs) && nowMs - toldMs is >= 0 and < 60_000) return;
-        misplacedLogMs[topic] = nowMs;
+        // Another executor may have logged at a slightly later time than this one has read from the clock.
+        var isKnown = misplacedLogMs.TryGetValue(topic, out var loggedMs);
+        if (isKnown && Math.Abs(nowMs - loggedMs) < 60_000) return;
+        if (!(isKnown ? misplacedLogMs.TryUpdate(topic, nowMs, loggedMs) : misplacedLogMs.TryAdd(topic, nowMs))) return;
         var count = Metrics.MisplacedByPartition.Sum(partition => partition.Key.Topic == topic ? partition.Value : 0);
         var text = $"Topic {topic} is declared as keyed by station, but {count} records since startup were in the wrong partition or had a different key. "
             + $"The latest is offset {record.Offset} of {record.Partition}. These records are still applied, but forwarding them is slower. "
@@ -395,7 +404,6 @@ internal sealed class NodeObserver : IDisposable
     {
         var seconds = Math.Max(0, nowMs - ended.InputMs) / 1000.0;
         if (ended.IsFinal) Metrics.InputProcessed(ended.Module, seconds, ended.Outcome);
-        LastHour.CallEnded(nowMs, ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));
         if (ended.Outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing)
         {
             Issues.Resolve(ended.Station, ended.Module, StationIssue.Call);
@@ -412,7 +420,6 @@ internal sealed class NodeObserver : IDisposable
     {
         var waitedMs = Math.Max(0, nowMs - ended.InputMs);
         if (ended.IsFinal) Metrics.InputProcessed(ended.Handler, waitedMs / 1000.0, ended.Outcome);
-        LastHour.CallEnded(nowMs, ended.Outcome, ended.IsFinal, waitedMs);
         if (ended.Outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing)
         {
             logger.HandlerFinished(ended.Handler, ended.BatchId, ended.Revision, ended.Outcome == CallOutcomeKind.Result ? "an upload" : "no upload");

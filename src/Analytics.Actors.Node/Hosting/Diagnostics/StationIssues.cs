@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
 /// <summary>A recent issue of a station, such as a dead letter, a failed call or a record warning.</summary>
@@ -27,17 +29,17 @@ internal sealed class StationIssues(TimeProvider time)
     private static readonly TimeSpan MaxAge = TimeSpan.FromHours(2);
 
     private readonly Lock gate = new();
-    private readonly Dictionary<string, IssuesOfKind> kinds = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, IssuesOfKind> kinds = new(StringComparer.Ordinal);
 
     public void Add(string station, string of, string kind, string text, long recordMs = 0)
     {
         var key = (station, of);
         lock (gate)
         {
-            if (!kinds.TryGetValue(kind, out var alike)) kinds.Add(kind, alike = new IssuesOfKind([], new()));
+            if (!kinds.TryGetValue(kind, out var alike)) kinds[kind] = alike = new IssuesOfKind([], new());
             if (!alike.Known.ContainsKey(key))
             {
-                if (alike.Order.Count == Kept) alike.Known.Remove(alike.Order.Dequeue());
+                if (alike.Order.Count == Kept) alike.Known.TryRemove(alike.Order.Dequeue(), out _);
                 alike.Order.Enqueue(key);
             }
 
@@ -48,10 +50,9 @@ internal sealed class StationIssues(TimeProvider time)
     /// <summary>Marks an issue as resolved.</summary>
     public void Resolve(string station, string of, string kind)
     {
-        lock (gate)
-        {
-            if (kinds.TryGetValue(kind, out var alike) && alike.Known.ContainsKey((station, of))) alike.Known[(station, of)] = null;
-        }
+        // Every successful call of every executor gets here, so this takes no lock unless the station has an issue.
+        if (kinds.TryGetValue(kind, out var alike) && alike.Known.TryGetValue((station, of), out var issue) && issue is not null)
+            alike.Known.TryUpdate((station, of), null, issue);
     }
 
     /// <summary>Those of a station that are not over, the newest first.</summary>
@@ -72,5 +73,5 @@ internal sealed class StationIssues(TimeProvider time)
 
     /// <summary>The issues of one kind, with their insertion order for eviction.</summary>
     /// <param name="Known">The issues by station and origin. A null value marks a resolved issue.</param>
-    private sealed record IssuesOfKind(Dictionary<(string Station, string Of), StationIssue?> Known, Queue<(string Station, string Of)> Order);
+    private sealed record IssuesOfKind(ConcurrentDictionary<(string Station, string Of), StationIssue?> Known, Queue<(string Station, string Of)> Order);
 }
