@@ -60,11 +60,12 @@ internal sealed class Members : IAsyncDisposable
     /// <param name="certificate">One of the user's own.</param>
     /// <param name="host">Where the others reach it.</param>
     /// <param name="prepare">Called before it joins.</param>
+    /// <param name="roles">The Akka roles. The default is the shard role alone, as on a node of an earlier release.</param>
     public async Task<Member> StartAsync(
         string node, bool asksItself = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
-        Action<Member>? prepare = null)
+        Action<Member>? prepare = null, IReadOnlyList<string>? roles = null)
     {
-        var member = new Member(node, Database, clock, Events, asksItself, settings, certificate ?? NodeCertificate.Create(node), host);
+        var member = new Member(node, Database, clock, Events, asksItself, settings, certificate ?? NodeCertificate.Create(node), host, roles ?? ["shard"]);
         members.Add(member);
         prepare?.Invoke(member);
         member.Membership.Start();
@@ -155,7 +156,8 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     private bool isDisposed;
 
     public Member(
-        string node, MemoryCheckpointStore database, TimeProvider time, EventLog<Told> events, bool asksItself, string more, X509Certificate2 certificate, string host)
+        string node, MemoryCheckpointStore database, TimeProvider time, EventLog<Told> events, bool asksItself, string more, X509Certificate2 certificate, string host,
+        IReadOnlyList<string> roles)
     {
         List<DnsEndPoint> seeds = [];
         this.node = node;
@@ -168,7 +170,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         Registrar.SetState(NodeState.Running);
         Registrar.Start();
         var settings = new ClusterSystemSettings(
-            new TransportSetup(TransportSetup.AnyAddress, host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), ["shard"], Members.Shards,
+            new TransportSetup(TransportSetup.AnyAddress, host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), roles, Members.Shards,
             Waiting.Timeout, Store, logging,
             // Lets a test lose what the members send each other.
             builder => builder.WithTestTimeouts().AddHocon($"akka.remote.nodes.applied-adapters = [trttl]\n{more}", HoconAddMode.Prepend).AddStartup((started, _) =>
