@@ -3,6 +3,9 @@ namespace Analytics.Actors.Core.Nodes;
 /// <summary>The sizes and times that govern shared fetches and the streams between nodes. Only the simulator and tests change them.</summary>
 internal sealed record FetchLimits
 {
+    // A reader waits for a shared fetch at most this many times as long as it would need alone. Separate fetches then add about a tenth to the bytes.
+    private const int WaitFactor = 9;
+
     public static FetchLimits Default { get; } = new();
 
     /// <summary>A fetch pauses when it buffers more than this for readers that are not ready.</summary>
@@ -31,4 +34,10 @@ internal sealed record FetchLimits
 
     /// <summary>A stream is given up if the log has new records and the relay's fetch has not advanced for this time.</summary>
     public long StallMs { get; init; } = 5_000;
+
+    /// <summary>True if the reader at <paramref name="high"/> has so far to go to the end that it should wait for the one at <paramref name="low"/>.</summary>
+    public bool ShareBacklog(long low, long high, long end) => end - high > BacklogOffsets && high - low <= WaitFactor * (end - high);
+
+    /// <summary>True if readers at these positions should use one fetch.</summary>
+    public bool AreGrouped(long low, long high, long end) => high - low <= NearOffsets || ShareBacklog(low, high, end);
 }

@@ -29,6 +29,8 @@ internal sealed record NodeSettings
     public int RetryPauseMinMs { get; init; } = 200;
     public int RetryPauseMaxMs { get; init; } = 2_000;
 
+    public FetchLimits Fetching { get; init; } = FetchLimits.Default;
+
     /// <summary>The seed for the random delays.</summary>
     public int Seed { get; init; }
 
@@ -69,7 +71,7 @@ internal sealed class NodeCore
     private readonly List<ShardSlot> touched = [];
     private bool isAnyTouched = true;
     private readonly List<OutboxEntry> sendable = [];
-    private readonly SharedFetches sources = new();
+    private readonly SharedFetches sources;
     private readonly ShardProgress progress = new();
     private readonly Dictionary<string, long> appliedBefore = new(StringComparer.Ordinal);
 
@@ -90,6 +92,7 @@ internal sealed class NodeCore
         this.settings = settings;
         shardSettings = settings.Shards;
         random = new Random(settings.Seed);
+        sources = new SharedFetches(settings.Fetching);
         commits = new NodeCommits(settings, slots, DrawPauseMs);
         isolation = new CallIsolation(slots, isCoordinated: settings.Executors > 1);
     }
@@ -180,9 +183,9 @@ internal sealed class NodeCore
             or CallReleased or OutputsSent or OutputRefused or TimePassed);
         switch (message)
         {
-            case RunArrived read: Read(read, nowMs); break;
+            case RunArrived read: Read(read, nowMs, effects); break;
             case MessageArrived arrived: Touch(new ShardId(arrived.Message.To))?.Receive(arrived.Message, nowMs); break;
-            case SourceOpened opened: sources.Open(opened.Opening, effects); break;
+            case SourceOpened opened: sources.Open(opened.Opening, nowMs, effects); break;
             case PositionsSeen seen: progress.Update(seen.Positions, nowMs); break;
             case LogEndsSeen seen:
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs);
@@ -362,7 +365,7 @@ internal sealed class NodeCore
         slot.IsReloading = false;
         slot.LoggedFailure = null;
         effects.Add(new AnnounceShard(slot.Id));
-        sources.Started(shard);
+        sources.Started(shard, nowMs);
     }
 
     private void TakeOverLater(TakeOverFailed failed, long nowMs, List<NodeEffect> effects)
@@ -402,7 +405,7 @@ internal sealed class NodeCore
         slot.DueMs = nowMs + Math.Min(settings.ReleaseLimitMs, ReloadLimitMs);
     }
 
-    private void Read(RunArrived read, long nowMs)
+    private void Read(RunArrived read, long nowMs, List<NodeEffect> effects)
     {
         for (var index = 0; index < slots.Count; index++)
         {
@@ -414,7 +417,7 @@ internal sealed class NodeCore
         }
 
         entered = null;
-        sources.Read(read.Run, read.Stream, nowMs);
+        sources.Read(read.Run, read.Stream, nowMs, effects);
     }
 
     // Returns the slot that requested a load; null if the shard has been given up or is being released.

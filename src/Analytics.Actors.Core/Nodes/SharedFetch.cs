@@ -1,9 +1,10 @@
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>A node's two fetch streams for a source partition: one for the leading shards, and one for shards that are catching up.</summary>
+/// <summary>The two fetch streams of a source partition: one for the leading readers, and one for readers that are catching up.</summary>
 internal enum FetchStream
 {
     Front,
@@ -11,241 +12,126 @@ internal enum FetchStream
 }
 
 /// <summary>
-/// Shares the fetch of one source partition among a node's shards. Each shard keeps its own position, and a fetched run serves all shards at that
-/// position. A shard under brief backpressure reads the run from a buffer later. A shard that lags further gets a separate catch-up fetch.
+/// Shares the fetch of one source partition among several readers. Each reader keeps its own position, and a fetched run serves all readers at that
+/// position. While the leading readers have a backlog themselves, the front fetch goes back for a reader that lags, so that the backlog is read once.
+/// Otherwise the lagging readers share a catch-up fetch.
 /// </summary>
-/// <remarks>Invariants: No shard waits for another for longer than <see cref="WaitMaxMs"/>. A duplicate, late or stale run is harmless, because each
-/// shard accepts only the records at its position.</remarks>
-internal sealed class SharedFetch(SourceOpening opening)
+/// <remarks>Invariants: A reader that makes no progress delays the others for at most <see cref="FetchLimits.WaitMs"/> at a time. A duplicate, late or
+/// stale run is harmless, because each reader accepts only the records at its position.</remarks>
+internal sealed class SharedFetch
 {
-    // Runs that some shard has still to take; more is kept for a moment only.
-    private const long WindowBytesMax = 1024 * 1024;
-    private const long WaitMaxMs = 1_000;
+    private readonly List<RunReader> readers = [];
+    private readonly BufferedFetch front, behind;
+    private readonly CatchUpTurns turns;
+    private readonly FetchLimits limits;
 
-    // Where a shard that comes is at most so many records behind, the fetch at the front begins again from its position: one serves them all.
-    private const long NearOffsets = 20_000;
+    // The highest log end offset that any run has reported.
+    private long logEnd;
 
-    // After so many runs another shard that is behind has its turn.
-    private const int RunsPerTurn = 32;
+    public SharedFetch(SourceOpening opening, FetchLimits limits)
+    {
+        (Opening, this.limits) = (opening, limits);
+        front = new BufferedFetch(opening, FetchStream.Front, readers, limits);
+        behind = new BufferedFetch(opening, FetchStream.Behind, readers, limits);
+        turns = new CatchUpTurns(opening, behind, readers, limits);
+    }
 
-    // By their ids: those that are behind take turns in this order.
-    private readonly List<Shard> shards = [];
-    private readonly Queue<RoutedRun> window = new();
-    private readonly Stream front = new(FetchStream.Front), behind = new(FetchStream.Behind);
-    private long windowBytes;
-    private long? fullSinceMs;
-    private ShardId? served;
-    private int turn;
+    public SourceOpening Opening { get; }
 
-    // What comes of a backlog leaves room in the shards for others.
-    private bool hasBacklog;
-
-    // Some shard could go on at the front.
-    private bool isAwaited;
-
-    public SourceOpening Opening => opening;
-
-    /// <summary>Something of it may have to be ordered.</summary>
+    /// <summary>True while the fetch is listed for the next <see cref="FetchSchedule.Settle"/>.</summary>
     public bool IsTouched { get; set; }
 
-    /// <summary>When it wants to hear of time, ms.</summary>
-    public long? DueMs => isAwaited ? fullSinceMs + WaitMaxMs : null;
+    /// <summary>When <see cref="Settle"/> must run even if nothing else happens, in ms.</summary>
+    public long? DueMs => DueTimes.Earlier(front.DueMs, DueTimes.Earlier(behind.DueMs, turns.DueMs));
 
-    /// <summary>The first offset that is still here, or comes next.</summary>
-    private long Start => window.TryPeek(out var first) ? first.From : front.Next;
+    /// <summary>The first offset that the front fetch can still deliver; -1 if it has not started.</summary>
+    public long FrontStart => front.Start;
 
-    /// <summary>Adds a shard if it reads this partition.</summary>
-    public void Add(Shard shard)
+    /// <summary>The next offset that the front fetch needs; -1 if it has not started.</summary>
+    public long FrontNext => front.Next;
+
+    public void Add(RunReader reader, long nowMs)
     {
-        if (!opening.IsReadBy(shard.Id)) return;
-        var after = shards.FindIndex(other => other.Id.CompareTo(shard.Id) > 0);
-        shards.Insert(after < 0 ? shards.Count : after, shard);
-        shard.Open(opening);
-        // Nearly all of them stand nearly at the same place.
-        if (front.IsReading && shard.FetchOffset(opening) is { } asked && asked < Start && asked >= front.Next - NearOffsets) Restart(asked);
+        readers.Add(reader);
+        // A shard that was just taken over is usually a little behind the others.
+        if (front.IsStarted && MayRewindFor(reader, nowMs) && reader.PositionIn(Opening) is { } position && position < front.Start
+            && position >= front.Next - limits.NearOffsets)
+            front.Seek(position);
     }
 
-    /// <summary>Removes a shard.</summary>
-    public void Remove(Shard shard, List<NodeEffect> effects)
+    public void Remove(RunReader reader, List<NodeEffect> effects)
     {
-        // For a shard that comes later it is fetched anew.
-        if (shards.Remove(shard) && shards.Count == 0) Close(effects);
+        if (readers.Remove(reader) && readers.Count == 0) Close(effects);
     }
 
-    /// <summary>Something was fetched.</summary>
-    public void Read(RoutedRun run, FetchStream place, long nowMs)
+    /// <summary>Handles a fetched run, and takes ownership of it.</summary>
+    public void Read(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects)
     {
-        var stream = place == FetchStream.Front ? front : behind;
-        // One that comes late says nothing of what comes next.
-        stream.Next = Math.Max(stream.Next, run.To);
-        if (place == FetchStream.Front) hasBacklog = run.HasBacklog;
-        else turn++;
-        var isWanted = false;
-        foreach (var shard in shards)
-        {
-            if (MayTake(shard)) shard.Receive(run, nowMs);
-            isWanted |= Wants(shard, run);
-        }
-
-        if (place == FetchStream.Front && (isWanted || window.Count > 0))
-        {
-            window.Enqueue(run);
-            windowBytes += run.Bytes;
-        }
-        else
-        {
-            run.Release();
-        }
+        logEnd = Math.Max(logEnd, run.To + run.Behind);
+        (stream == FetchStream.Front ? front : behind).Receive(run, run.Behind > limits.BacklogOffsets, nowMs, effects);
     }
 
-    /// <summary>Gives what is here to shards that had no room, and orders what is to be fetched.</summary>
-    /// <returns>A shard may have taken something.</returns>
+    /// <summary>Fetches the buffered runs again if one of them was streamed without the events of these shards. Returns true in that case.</summary>
+    public bool RefetchUncovered(ShardSet shards)
+    {
+        if (front.Covers(shards)) return false;
+        front.Seek(front.Start);
+        return true;
+    }
+
+    /// <summary>Offers buffered runs to the readers that have become ready, and emits the fetch orders. Returns true if a reader took a run.</summary>
     public bool Settle(long nowMs, List<NodeEffect> effects)
     {
-        var hasTaken = TakeFromWindow(nowMs);
-        var isAsked = false;
-        long? least = null, most = null;
-        foreach (var shard in shards)
-        {
-            if (!MayTake(shard) || shard.FetchOffset(opening) is not { } asked) continue;
-            (least, most) = (Math.Min(asked, least ?? asked), Math.Max(asked, most ?? asked));
-            isAsked |= front.IsReading && asked >= front.Next;
-        }
+        var hasTaken = behind.Drain(HasBacklog(behind), nowMs, effects) | front.Drain(HasBacklog(front), nowMs, effects);
+        var isAwaited = PositionFront(nowMs);
+        front.LimitWait(isAwaited, HasBacklog(front), nowMs);
+        front.Order(isAwaited, effects);
 
-        if (most is { } furthest && !front.IsReading)
-        {
-            Restart(least >= furthest - NearOffsets ? least!.Value : furthest);
-            isAsked = true;
-        }
-
-        isAwaited = isAsked;
-        KeepWindow(isAsked, nowMs);
-        front.Order(opening, isAsked && fullSinceMs is null, effects);
-        var next = least < Start && front.IsReading ? NextBehind() : null;
-        if (next is { } from && from != behind.Next) behind.Begin(from);
-        behind.Order(opening, next is not null, effects);
+        isAwaited = turns.Settle(front.Start, HasBacklog(behind), nowMs);
+        behind.LimitWait(isAwaited, HasBacklog(behind), nowMs);
+        if (turns.HasLaggards) behind.Order(isAwaited, effects);
+        else behind.Stop(effects);
         return hasTaken;
     }
 
-    /// <summary>Nobody reads it any more, or it is opened anew.</summary>
+    /// <summary>Stops both fetches and releases their buffers.</summary>
     public void Close(List<NodeEffect> effects)
     {
-        Clear();
-        front.End(opening.Partition, effects);
-        behind.End(opening.Partition, effects);
+        front.Stop(effects);
+        behind.Stop(effects);
     }
 
-    private bool MayTake(Shard shard) => shard.Fullness < (hasBacklog ? 0.5 : 1);
+    private bool HasBacklog(BufferedFetch fetch) => fetch.IsStarted && logEnd - fetch.Next > limits.BacklogOffsets;
 
-    private bool Wants(Shard shard, RoutedRun run) => shard.FetchOffset(opening) is { } asked && asked >= run.From && asked < run.To;
+    private static bool MayRewindFor(RunReader reader, long nowMs) => reader.MayRewindFront && !reader.Pace.IsSlow(nowMs);
 
-    private bool TakeFromWindow(long nowMs)
+    // Moves the front fetch to the lowest reader of the leading group. Returns true if a reader is ready for its next run.
+    private bool PositionFront(long nowMs)
     {
-        if (window.Count == 0) return false;
-        var hasTaken = false;
-        bool hasMoved;
-        do
+        var hasBacklog = HasBacklog(front);
+        long top = -1, topReady = -1, lowest = long.MaxValue;
+        foreach (var reader in readers)
         {
-            // A run that came late stands behind those that follow it.
-            hasMoved = false;
-            foreach (var run in window)
-            {
-                foreach (var shard in shards)
-                {
-                    if (!Wants(shard, run) || !MayTake(shard)) continue;
-                    shard.Receive(run, nowMs);
-                    hasTaken = true;
-                    hasMoved |= !Wants(shard, run);
-                }
-            }
-        }
-        while (hasMoved);
-
-        while (window.TryPeek(out var first) && !shards.Any(shard => Wants(shard, first))) Drop();
-        return hasTaken;
-    }
-
-    // A window that stays full leaves the slowest behind, if another one could go on.
-    private void KeepWindow(bool isAsked, long nowMs)
-    {
-        if (windowBytes <= WindowBytesMax)
-        {
-            fullSinceMs = null;
-            return;
+            if (reader.PositionIn(Opening) is not { } position || position <= topReady) continue;
+            top = Math.Max(top, position);
+            if (reader.IsReady(Opening, hasBacklog)) topReady = position;
         }
 
-        fullSinceMs = Math.Min(fullSinceMs ?? nowMs, nowMs);
-        if (!isAsked || nowMs < fullSinceMs + WaitMaxMs) return;
-        while (windowBytes > WindowBytesMax / 2) Drop();
-        fullSinceMs = null;
-    }
-
-    // Whoever is behind gets a fetch of its own, one after another in turns.
-    private long? NextBehind()
-    {
-        (ShardId Shard, long Asked)? first = null, current = null, next = null;
-        foreach (var shard in shards)
+        if (topReady < 0) return false;
+        var isUnused = !front.IsStarted || top < front.Start;
+        // The usual case: all readers are at the front or lag, and there is no backlog to share.
+        if (!isUnused && !hasBacklog && top <= front.Next) return topReady == front.Next;
+        foreach (var reader in readers)
         {
-            if (!MayTake(shard) || shard.FetchOffset(opening) is not { } asked || asked >= Start) continue;
-            first ??= (shard.Id, asked);
-            if (shard.Id == served) current = (shard.Id, asked);
-            else if (served is { } before && shard.Id.CompareTo(before) > 0) next ??= (shard.Id, asked);
+            if (reader.PositionIn(Opening) is not { } position || position >= lowest) continue;
+            var isMember = isUnused ? limits.AreGrouped(position, top, logEnd) && (position == top || !reader.Pace.IsSlow(nowMs))
+                : position >= front.Start ? limits.AreGrouped(Math.Max(position, front.Next), top, logEnd)
+                : limits.ShareBacklog(position, top, logEnd) && MayRewindFor(reader, nowMs) && reader.IsReady(Opening, hasBacklog);
+            if (isMember) lowest = position;
         }
 
-        if (current is { } going && turn < RunsPerTurn) return going.Asked;
-        var chosen = next ?? first;
-        (served, turn) = (chosen?.Shard, 0);
-        return chosen?.Asked;
-    }
-
-    private void Restart(long from)
-    {
-        Clear();
-        front.Begin(from);
-    }
-
-    private void Clear()
-    {
-        while (window.Count > 0) Drop();
-    }
-
-    private void Drop()
-    {
-        var run = window.Dequeue();
-        windowBytes -= run.Bytes;
-        run.Release();
-    }
-
-    private sealed class Stream(FetchStream place)
-    {
-        private bool isOrdered, isPaused, isBegun;
-
-        /// <summary>The next offset that comes.</summary>
-        public long Next { get; set; } = -1;
-
-        public bool IsReading => Next >= 0;
-
-        public void Begin(long from) => (Next, isBegun) = (from, true);
-
-        public void Order(SourceOpening opening, bool isWanted, List<NodeEffect> effects)
-        {
-            if (!IsReading) return;
-            if (isWanted && (isBegun || !isOrdered))
-            {
-                effects.Add(new ReadSource(opening, place, Next));
-                (isOrdered, isPaused, isBegun) = (true, false, false);
-            }
-            else if (isOrdered && isPaused == isWanted)
-            {
-                isPaused = !isWanted;
-                effects.Add(new PauseSource(opening.Partition, place, isPaused));
-            }
-        }
-
-        public void End(TopicPartition partition, List<NodeEffect> effects)
-        {
-            if (isOrdered) effects.Add(new StopSource(partition, place));
-            (Next, isOrdered, isPaused, isBegun) = (-1, false, false, false);
-        }
+        // Reading through a short range is cheaper than a seek, which discards what the client has prefetched.
+        if (isUnused || lowest < front.Start || lowest > front.Next + limits.NearOffsets) front.Seek(lowest);
+        return topReady >= front.Next;
     }
 }

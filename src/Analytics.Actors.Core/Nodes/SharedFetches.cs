@@ -3,119 +3,93 @@ using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>The shared fetches of all source partitions that a node's shards read.</summary>
-internal sealed class SharedFetches
+/// <summary>Connects the shards of one executor to the shared fetches of the partitions that they read.</summary>
+internal sealed class SharedFetches(FetchLimits limits)
 {
-    private readonly SortedList<TopicPartition, SharedFetch> readings = [];
-    private readonly List<SharedFetch> touched = [];
-    private readonly List<Shard> shards = [];
-    private bool isAnyTouched;
+    private readonly FetchSchedule fetches = new();
+    private readonly List<ShardReader> readers = [];
 
     // The sum of the shards' warming versions. Null until a partition with warm history is opened.
     private int? warmingVersion;
 
-    public IEnumerable<SourceOpening> Openings => readings.Values.Select(reading => reading.Opening);
+    public IEnumerable<SourceOpening> Openings => fetches.All.Select(fetch => fetch.Opening);
 
-    /// <summary>When one of them wants to hear of time, ms.</summary>
-    public long? DueMs { get; private set; }
+    /// <inheritdoc cref="FetchSchedule.DueMs"/>
+    public long? DueMs => fetches.DueMs;
 
-    /// <summary>A partition is read, or is from now on read in another life or by other rules.</summary>
-    public void Open(SourceOpening opening, List<NodeEffect> effects)
+    /// <summary>Starts reading a partition, or continues with a new incarnation or new routing rules.</summary>
+    public void Open(SourceOpening opening, long nowMs, List<NodeEffect> effects)
     {
-        if (readings.TryGetValue(opening.Partition, out var known))
-        {
-            if (known.Opening.Incarnation > opening.Incarnation) return;
-            known.Close(effects);
-        }
-
+        if (fetches.Find(opening.Partition)?.Opening.Incarnation > opening.Incarnation) return;
+        fetches.Remove(opening.Partition, effects);
         if (opening.WarmUntil > 0) warmingVersion ??= 0;
-        var reading = readings[opening.Partition] = new SharedFetch(opening);
-        foreach (var shard in shards) reading.Add(shard);
-        isAnyTouched = true;
+        var fetch = new SharedFetch(opening, limits);
+        fetches.Add(fetch);
+        foreach (var reader in readers) Join(reader, fetch, nowMs);
+        // The number of open partitions determines the shards' limit per partition.
+        fetches.TouchAll();
     }
 
-    /// <summary>A partition is read no more.</summary>
     public void Close(TopicPartition partition, List<NodeEffect> effects)
     {
-        if (readings.Remove(partition, out var reading)) reading.Close(effects);
-        foreach (var shard in shards) shard.Warming.Remove(partition);
+        fetches.Remove(partition, effects);
+        foreach (var reader in readers) reader.Shard.Warming.Remove(partition);
     }
 
-    public void Started(Shard shard)
+    public void Started(Shard shard, long nowMs)
     {
-        shards.Add(shard);
-        foreach (var reading in readings.Values) reading.Add(shard);
-        isAnyTouched = true;
+        var reader = new ShardReader(shard, limits);
+        readers.Add(reader);
+        foreach (var fetch in fetches.All) Join(reader, fetch, nowMs);
+        fetches.TouchAll();
     }
 
     public void Ended(Shard shard, List<NodeEffect> effects)
     {
-        if (!shards.Remove(shard)) return;
-        isAnyTouched = true;
-        foreach (var reading in readings.Values) reading.Remove(shard, effects);
+        if (readers.Find(reader => reader.Shard == shard) is not { } ended) return;
+        readers.Remove(ended);
+        fetches.TouchAll();
+        foreach (var fetch in fetches.All) fetch.Remove(ended, effects);
     }
 
-    /// <summary>Something was fetched; what was fetched before the partition was opened anew is nobody's.</summary>
-    public void Read(RoutedRun run, FetchStream stream, long nowMs)
-    {
-        if (!readings.TryGetValue(run.Partition, out var reading) || !ReferenceEquals(reading.Opening, run.Opening))
-        {
-            run.Release();
-            return;
-        }
-
-        reading.Read(run, stream, nowMs);
-        Touch(reading);
-    }
+    /// <inheritdoc cref="FetchSchedule.Read"/>
+    public void Read(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects) => fetches.Read(run, stream, nowMs, effects);
 
     /// <summary>Signals that a shard's backpressure has started or ended.</summary>
-    public void CapacityChanged() => isAnyTouched = true;
+    public void CapacityChanged() => fetches.TouchAll();
 
-    /// <returns>Shards may have taken something.</returns>
+    /// <summary>Returns true if a shard took a buffered run.</summary>
     public bool Settle(long nowMs, List<NodeEffect> effects)
     {
-        var hasTaken = SettleTouched(nowMs, effects);
+        var hasTaken = fetches.Settle(nowMs, effects);
         // A shard that finishes the history of one partition may resume others.
-        while (warmingVersion is { } seen && shards.Sum(static shard => shard.Warming.Version) is var version && version != seen)
+        while (warmingVersion is { } seen && readers.Sum(static reader => reader.Shard.Warming.Version) is var version && version != seen)
         {
-            (warmingVersion, isAnyTouched) = (version, true);
-            hasTaken |= SettleTouched(nowMs, effects);
+            warmingVersion = version;
+            fetches.TouchAll();
+            hasTaken |= fetches.Settle(nowMs, effects);
         }
 
         return hasTaken;
     }
 
-    private bool SettleTouched(long nowMs, List<NodeEffect> effects)
+    private static void Join(ShardReader reader, SharedFetch fetch, long nowMs)
     {
-        var hasTaken = false;
-        if (DueMs <= nowMs) isAnyTouched = true;
-        if (isAnyTouched)
-        {
-            foreach (var reading in readings.Values) Touch(reading);
-        }
-
-        foreach (var reading in touched)
-        {
-            reading.IsTouched = false;
-            hasTaken |= reading.Settle(nowMs, effects);
-        }
-
-        if (touched.Count == 0) return false;
-        touched.Clear();
-        isAnyTouched = false;
-        DueMs = null;
-        foreach (var reading in readings.Values)
-        {
-            if (reading.DueMs is { } due && !(DueMs <= due)) DueMs = due;
-        }
-
-        return hasTaken;
+        if (!fetch.Opening.IsReadBy(reader.Shard.Id)) return;
+        reader.Shard.Open(fetch.Opening);
+        fetch.Add(reader, nowMs);
     }
 
-    private void Touch(SharedFetch reading)
+    private sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(new ReaderPace(limits))
     {
-        if (reading.IsTouched) return;
-        reading.IsTouched = true;
-        touched.Add(reading);
+        public Shard Shard => shard;
+
+        public override long? PositionIn(SourceOpening opening) => shard.FetchOffset(opening);
+
+        public override bool IsReady(SourceOpening opening, bool hasBacklog) => shard.Fullness < (hasBacklog ? 0.5 : 1) && shard.MayRead(opening);
+
+        public override bool Accepts(RoutedRun run) => run.Covers(shard.Id);
+
+        public override void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects) => shard.Receive(run, nowMs);
     }
 }

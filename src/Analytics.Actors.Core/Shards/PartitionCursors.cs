@@ -141,17 +141,17 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         }
     }
 
-    /// <summary>Returns the offset that the shard needs next; null if it cannot read this incarnation of the partition at present.</summary>
+    /// <summary>Returns the offset that the shard needs next; null if it cannot read this opening of the partition.</summary>
     public long? FetchOffset(SourceOpening opening) =>
-        AwaitedVersion is null && MayRead(opening) && Of(opening.Partition) is { Next: not null } log
+        AwaitedVersion is null && HasRules(opening) && Of(opening.Partition) is { Next: not null } log
         && log.Incarnation == opening.Incarnation && log.Received >= opening.First && !(log.Received >= opening.Barrier) ? log.Received : null;
 
     /// <summary>The log of a run, where the shard takes it: its position lies in it.</summary>
     public PartitionCursor? Begin(RoutedRun run)
     {
         var log = Of(run.Partition);
-        return MayRead(run.Opening) && log.Incarnation == run.Opening.Incarnation && log.Received >= run.From && log.Received < run.To && MayTake(run.Version)
-            ? log : null;
+        return HasRules(run.Opening) && MayRead(run.Opening) && run.Covers(outputs.Shard) && log.Incarnation == run.Opening.Incarnation
+            && log.Received >= run.From && log.Received < run.To && MayTake(run.Version) ? log : null;
     }
 
     /// <summary>All that the run has for the shard has been received.</summary>
@@ -189,12 +189,16 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         return changed;
     }
 
-    // What came of the partition before has left, as far as it concerns others. A limit for all partitions together would have shards wait for each
-    // other: so the hindmost one of each can always go on. And by rules that are older than the shard's owner has to know, records beyond them would
-    // be taken apart otherwise than for others.
-    private bool MayRead(SourceOpening opening) =>
-        !outputs.Outbox.HasPriorityMessages && !outputs.Outbox.IsFull(opening.Partition) && opening.Rules.Newest >= rulesKnown
+    /// <summary>
+    /// Returns false while the shard must first deliver messages to other shards, or read the warm history of other partitions. The limit on messages
+    /// applies per partition, so the shard that lags most in a partition can always continue.
+    /// </summary>
+    public bool MayRead(SourceOpening opening) =>
+        !outputs.Outbox.HasPriorityMessages && !outputs.Outbox.IsFull(opening.Partition)
         && !(Warming.Delays(opening.Partition.Topic) && Of(opening.Partition).Received >= opening.WarmUntil);
+
+    // With older rules than the store requires, this shard would split records differently from the others.
+    private bool HasRules(SourceOpening opening) => opening.Rules.Newest >= rulesKnown;
 
     private void Touch(PartitionCursor log)
     {

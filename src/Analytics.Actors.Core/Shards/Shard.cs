@@ -215,6 +215,9 @@ internal sealed class Shard
     /// <summary>See <see cref="PartitionCursors.FetchOffset"/>.</summary>
     public long? FetchOffset(SourceOpening opening) => logs.FetchOffset(opening);
 
+    /// <summary>See <see cref="PartitionCursors.MayRead"/>.</summary>
+    public bool MayRead(SourceOpening opening) => logs.MayRead(opening);
+
     /// <summary>Returns the next offset to apply in a source partition; null if the shard has no position there.</summary>
     public long? PositionOf(TopicPartition source) => logs.Of(source).Next;
 

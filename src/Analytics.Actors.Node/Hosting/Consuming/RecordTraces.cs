@@ -18,10 +18,13 @@ internal sealed class RecordTraces(string group, double ratio, Func<ShardId, boo
 {
     private const int NameBytesMax = 512;
 
+    /// <inheritdoc cref="Trace(TopicPartition, RoutedRun)"/>
+    public void Trace(RoutedRun run) => Trace(run.Partition, run);
+
     /// <summary>Creates spans for the records of a run that affect this node's shards.</summary>
-    public void Trace(RoutedRun run)
+    public void Trace(TopicPartition partition, RoutedRun run)
     {
-        if (Traces.IsEnabled) run.Trace(isHere, (offset, timestampMs, own) => Continue(run.Partition, offset, timestampMs, own));
+        if (Traces.IsEnabled) run.Trace(isHere, (offset, timestampMs, own) => Continue(partition, offset, timestampMs, own));
     }
 
     private string? Continue(TopicPartition partition, long offset, long timestampMs, string? own)

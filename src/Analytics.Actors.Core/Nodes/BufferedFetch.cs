@@ -1,0 +1,158 @@
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Sources;
+
+namespace Analytics.Actors.Core.Nodes;
+
+/// <summary>One sequential fetch of a partition. It buffers the runs that a reader under backpressure still needs, and pauses when the buffer is full.</summary>
+/// <remarks>Invariant: the buffered runs are consecutive and end at <see cref="Next"/>.</remarks>
+internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, List<RunReader> readers, FetchLimits limits)
+{
+    private readonly Queue<RoutedRun> buffer = new();
+    private long bufferBytes;
+    private long? fullSinceMs;
+    private bool isOrdered, isPaused, isRepositioned;
+
+    /// <summary>The next offset that the fetch delivers.</summary>
+    public long Next { get; private set; } = -1;
+
+    public bool IsStarted => Next >= 0;
+
+    /// <summary>The first offset that a reader can still get from this fetch.</summary>
+    public long Start => buffer.TryPeek(out var first) ? first.From : Next;
+
+    /// <summary>When the fetch stops waiting for the readers that keep its buffer full, in ms.</summary>
+    public long? DueMs { get; private set; }
+
+    /// <summary>True if all buffered runs hold the events of these shards.</summary>
+    public bool Covers(ShardSet shards) => buffer.All(run => run.Shards?.Includes(shards) ?? true);
+
+    /// <summary>Continues at another offset.</summary>
+    public void Seek(long offset)
+    {
+        Clear();
+        (Next, isRepositioned) = (offset, true);
+    }
+
+    /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
+    public void Receive(RoutedRun run, bool hasBacklog, long nowMs, List<NodeEffect> effects)
+    {
+        // Any other run was fetched before the last seek. It must not move the fetch, or the offsets before it would be fetched once more.
+        var isNext = run.From <= Next && Next < run.To;
+        Offer(run, hasBacklog, nowMs, effects);
+        if (isNext) Next = run.To;
+        if (isNext && (buffer.Count > 0 || IsNeeded(run)))
+        {
+            buffer.Enqueue(run);
+            bufferBytes += run.Bytes;
+        }
+        else
+        {
+            run.Release();
+        }
+    }
+
+    /// <summary>Offers the buffered runs to the readers again. Returns true if a reader took one.</summary>
+    public bool Drain(bool hasBacklog, long nowMs, List<NodeEffect> effects)
+    {
+        if (buffer.Count == 0) return false;
+        var hasTaken = false;
+        foreach (var run in buffer) hasTaken |= Offer(run, hasBacklog, nowMs, effects);
+        while (buffer.TryPeek(out var first) && !IsNeeded(first)) Drop();
+        return hasTaken;
+    }
+
+    /// <summary>Leaves the slowest readers behind if they have kept the buffer full for too long.</summary>
+    /// <param name="isAwaited">True if another reader is ready for the next run.</param>
+    public void LimitWait(bool isAwaited, bool hasBacklog, long nowMs)
+    {
+        DueMs = null;
+        fullSinceMs = bufferBytes > limits.BufferBytes ? Math.Min(fullSinceMs ?? nowMs, nowMs) : null;
+        if (fullSinceMs is not { } sinceMs || !isAwaited) return;
+        // In a backlog, a second fetch would take the processor from readers that are making progress.
+        DueMs = Math.Max(sinceMs + limits.WaitMs, hasBacklog ? PatienceEndMs(nowMs) : long.MinValue);
+        if (nowMs < DueMs) return;
+        var from = Start;
+        while (bufferBytes > limits.BufferBytes / 2) Drop();
+        foreach (var reader in readers)
+        {
+            if (reader.PositionIn(opening) is { } position && position >= from && position < Start) reader.Pace.LeftBehind(nowMs);
+        }
+
+        (fullSinceMs, DueMs) = (null, null);
+    }
+
+    /// <summary>Emits the effect that starts, moves, pauses or resumes the fetch, if one is needed.</summary>
+    public void Order(bool isAwaited, List<NodeEffect> effects)
+    {
+        if (!IsStarted) return;
+        var isWanted = isAwaited && fullSinceMs is null;
+        if (isWanted && (isRepositioned || !isOrdered))
+        {
+            effects.Add(new ReadSource(opening, stream, Next));
+            (isOrdered, isPaused, isRepositioned) = (true, false, false);
+        }
+        else if (isOrdered && isPaused == isWanted)
+        {
+            isPaused = !isWanted;
+            effects.Add(new PauseSource(opening.Partition, stream, isPaused));
+        }
+    }
+
+    public void Stop(List<NodeEffect> effects)
+    {
+        Clear();
+        if (isOrdered) effects.Add(new StopSource(opening.Partition, stream));
+        (Next, isOrdered, isPaused, isRepositioned) = (-1, false, false, false);
+    }
+
+    private bool Offer(RoutedRun run, bool hasBacklog, long nowMs, List<NodeEffect> effects)
+    {
+        var hasTaken = false;
+        foreach (var reader in readers)
+        {
+            if (!Needs(reader, run) || !reader.IsReady(opening, hasBacklog)) continue;
+            reader.Receive(run, nowMs, effects);
+            reader.Pace.Took(run, nowMs);
+            hasTaken = true;
+        }
+
+        return hasTaken;
+    }
+
+    private bool Needs(RunReader reader, RoutedRun run) =>
+        reader.PositionIn(opening) is { } position && position >= run.From && position < run.To && reader.Accepts(run);
+
+    private bool IsNeeded(RoutedRun run)
+    {
+        foreach (var reader in readers)
+        {
+            if (Needs(reader, run)) return true;
+        }
+
+        return false;
+    }
+
+    private long PatienceEndMs(long nowMs)
+    {
+        var endMs = long.MaxValue;
+        foreach (var reader in readers)
+        {
+            if (Needs(reader, buffer.Peek())) endMs = Math.Min(endMs, reader.Pace.PatienceEndMs(nowMs));
+        }
+
+        return endMs == long.MaxValue ? long.MinValue : endMs;
+    }
+
+    private void Clear()
+    {
+        while (buffer.Count > 0) Drop();
+        (fullSinceMs, DueMs) = (null, null);
+    }
+
+    private void Drop()
+    {
+        var run = buffer.Dequeue();
+        bufferBytes -= run.Bytes;
+        run.Release();
+    }
+}

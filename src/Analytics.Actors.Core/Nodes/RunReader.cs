@@ -1,0 +1,60 @@
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Sources;
+
+namespace Analytics.Actors.Core.Nodes;
+
+/// <summary>A reader of a <see cref="SharedFetch"/>: a shard, one fetch stream of an executor, or another node.</summary>
+internal abstract class RunReader(ReaderPace pace)
+{
+    public ReaderPace Pace => pace;
+
+    /// <summary>False if the reader is known to lag, so the front fetch never goes back for it.</summary>
+    public virtual bool MayRewindFront => true;
+
+    /// <summary>False if the reader fetches for itself when it lags.</summary>
+    public virtual bool UsesCatchUpFetch => true;
+
+    /// <summary>Returns the offset that the reader needs next, also under backpressure. Null if the reader cannot read this opening at all.</summary>
+    public abstract long? PositionIn(SourceOpening opening);
+
+    /// <summary>Returns true if the reader can take a run now.</summary>
+    /// <param name="hasBacklog">Runs of a backlog must leave room for the fresh records of other partitions.</param>
+    public abstract bool IsReady(SourceOpening opening, bool hasBacklog);
+
+    /// <summary>Returns false if the run lacks events that the reader needs.</summary>
+    public virtual bool Accepts(RoutedRun run) => true;
+
+    /// <summary>Takes a run that contains the reader's position. A reader that keeps the run must retain it.</summary>
+    public abstract void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects);
+}
+
+/// <summary>Tracks whether a reader is worth waiting for. It covers all partitions, because a reader that is busy with one cannot read another.</summary>
+internal sealed class ReaderPace(FetchLimits limits)
+{
+    private const int PenaltyFactorMax = 64;
+
+    private long bytes;
+    private long? progressMs, leftMs;
+    private long penaltyMs;
+
+    public void Took(RoutedRun run, long nowMs)
+    {
+        bytes += run.Weight;
+        if (bytes >= limits.ProgressBytes) (bytes, progressMs) = (0, nowMs);
+    }
+
+    /// <summary>Returns the time until which the reader's recent progress justifies waiting for it.</summary>
+    public long PatienceEndMs(long nowMs) => progressMs <= nowMs ? progressMs.Value + limits.WaitMs : long.MinValue;
+
+    /// <summary>Records that a fetch went on without the reader. The penalty doubles if this happens again soon after the last penalty.</summary>
+    public void LeftBehind(long nowMs)
+    {
+        if (IsSlow(nowMs)) return;
+        var longestMs = PenaltyFactorMax * limits.WaitMs;
+        penaltyMs = nowMs - leftMs < penaltyMs + longestMs ? Math.Min(2 * penaltyMs, longestMs) : limits.WaitMs;
+        leftMs = nowMs;
+    }
+
+    /// <summary>True during the penalty. No fetch of faster readers goes back for a slow reader.</summary>
+    public bool IsSlow(long nowMs) => nowMs >= leftMs && nowMs < leftMs + penaltyMs;
+}
