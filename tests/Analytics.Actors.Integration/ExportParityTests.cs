@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration;
@@ -82,8 +83,8 @@ public class ExportParityTests
             var sent = await producer.SendAsync(topic, null, value, timestamp);
             records.Add($$"""{"topic":"{{topic}}","partition":{{sent.Partition}},"offset":{{sent.Offset}},"timestamp":{{timestamp}},"value":{{value}}}""");
             await Wait.UntilAsync(
-                () => node.Host.Running!.Shards.Ask(core =>
-                    core.PendingCalls == 0 && core.Running.All(shard => shard.PositionOf(new TopicPartition(topic, sent.Partition)) > sent.Offset)),
+                async () => (await node.Host.Running!.Shards.SelectAsync(shard =>
+                    shard.Calls.PendingCount == 0 && shard.PositionOf(new TopicPartition(topic, sent.Partition)) > sent.Offset)).All(isDone => isDone),
                 Limit, () => $"record {records.Count} is processed");
         }
 

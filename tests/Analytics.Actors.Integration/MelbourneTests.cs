@@ -52,7 +52,7 @@ public class MelbourneTests
 
     private static async Task CheckWindowsAsync(TestNode node, MelbourneOracle oracle)
     {
-        var windows = await node.Host.Running!.Shards.Ask(core => core.Running.SelectMany(shard => shard.Stations.Values).ToDictionary(
+        var windows = await node.AskAsync(core => core.Running.SelectMany(shard => shard.Stations.Values).ToDictionary(
             station => station.Id,
             station => (SendTime: Read<string>(station.Windows[Realtime], "sendTime"),
                 Power: Read<double>(station.Windows[Realtime], "outputPowerPerStationAvg"))));
@@ -257,7 +257,7 @@ public class MelbourneTests
             await Wait.UntilAsync(
                 async () =>
                 {
-                    (var running, owed, var due) = await Node.Host.Running!.Shards.Ask(core => (
+                    (var running, owed, var due) = await Node.AskAsync(core => (
                         core.Running.Sum(shard => shard.Calls.RunningCount + shard.Outputs.Outbox.Count),
                         core.Running.Sum(shard => shard.Stations.Values.Sum(station => station.TriggerCount)
                             + shard.Batches.Batches.Values.Count(batch => batch.IsOpen)),

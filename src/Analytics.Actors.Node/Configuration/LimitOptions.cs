@@ -8,7 +8,7 @@ internal sealed record LimitOptions
     /// <summary>Records of one shard that wait for stations to be read from the database.</summary>
     public int MailboxMessages { get; init; } = 10_000;
 
-    /// <summary>Bytes waiting in the mailbox of the node's shards, and in one shard for stations to be read.</summary>
+    /// <summary>Bytes waiting in the mailboxes of all executors together, and in one shard for stations to be read.</summary>
     public long MailboxBytes { get; init; } = 16L * 1024 * 1024;
 
     /// <summary>Module calls of one shard that have not come back yet.</summary>

@@ -28,10 +28,13 @@ internal sealed record NodeOptions
     /// <summary>The most shards that a store may have.</summary>
     public const int ShardsMax = 4_096;
 
-    private const int NodeIdLengthMax = 100;
+    private const int NodeIdLengthMax = 100, ExecutorsMax = 1_024;
 
     /// <summary>Number of shards: stored with the first start, and the same for all nodes. The verb <c>store reshard</c> changes that of the store.</summary>
     public int Shards { get; init; } = 16;
+
+    /// <summary>The number of threads that run this node's shards, or null for the default. See <see cref="ExecutorsFor"/>.</summary>
+    public int? Executors { get; init; }
 
     /// <summary>Largest record of a source or internal topic.</summary>
     public int MaxRecordBytes { get; init; } = 16 * 1024 * 1024;
@@ -86,6 +89,12 @@ internal sealed record NodeOptions
     /// <summary>How long a stop may take before what still runs is abandoned.</summary>
     public TimeSpan StopDeadline { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// Returns the number of shard executors on a machine with this many processors. By default, two processors get one executor, because
+    /// fetching, module calls and checkpoints need the second processor.
+    /// </summary>
+    public int ExecutorsFor(int processors) => Roles.Shard ? Math.Min(Shards, Executors ?? (processors > 2 ? processors : 1)) : 1;
+
     /// <summary>The processes of a module in a pool; in one that is a number as many as that, each for one call.</summary>
     public WorkerLimits WorkersOf(string pool) =>
         Workers.TryGetValue(pool, out var limits)
@@ -99,7 +108,8 @@ internal sealed record NodeOptions
         [
             ("group", Group), ("nodeId", NodeId), ("pipeline", Pipeline),
             .. Kafka.Describe(),
-            ("shards", Text(Shards)), ("maxRecordBytes", Text(MaxRecordBytes)), ("maxTimestampAheadSeconds", Text(MaxTimestampAhead.TotalSeconds)),
+            ("shards", Text(Shards)), ("executors", Text(ExecutorsFor(Environment.ProcessorCount))),
+            ("maxRecordBytes", Text(MaxRecordBytes)), ("maxTimestampAheadSeconds", Text(MaxTimestampAhead.TotalSeconds)),
             ("internalOutOfRange", InternalOutOfRange.Kind.ToString().ToLowerInvariant()),
             .. Store.Describe(), .. History?.Describe("history") ?? [],
             .. Checkpoint.Describe(), .. Commit.Describe(), .. Limits.Describe(), .. DeadLetters.Describe(),
@@ -148,6 +158,7 @@ internal sealed record NodeOptions
             Pipeline = ReadPipeline(root.Find("pipeline"), directory, outside),
             Kafka = KafkaOptions.Read(root.Section("kafka")),
             Shards = (int)(root.Find("shards")?.Integer(1, ShardsMax) ?? 16),
+            Executors = (int?)root.Find("executors")?.Integer(1, ExecutorsMax),
             MaxRecordBytes = recordBytesMax,
             MaxTimestampAhead = TimeSpan.FromSeconds(root.Find("maxTimestampAheadSeconds")?.Integer(1, 31_536_000) ?? 3_600),
             InternalOutOfRange = new(root.Find("internalOutOfRange")?.Choice(

@@ -33,6 +33,9 @@ internal sealed record NodeDependencies
     /// <summary>The clock by which <see cref="LoopWatchdog"/> decides that the shard loop hangs.</summary>
     public TimeProvider WatchdogTime { get; init; } = TimeProvider.System;
 
+    /// <summary>How long no shard must have left the node before it moves shards between its executors.</summary>
+    public TimeSpan RebalanceDelay { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>The minimum timeout for queries to the shard loop and to other nodes. Tests raise it because they share their machine.</summary>
     public TimeSpan MinQueryTimeout { get; init; }
 

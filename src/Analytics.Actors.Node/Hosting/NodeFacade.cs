@@ -24,7 +24,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
     public NodeObserver Observer => context.Observer;
     public DateTimeOffset StartedAt => host.StartedAt;
 
-    public LoopMailbox? Shards => host.Running?.Shards;
+    public ShardRouter? Shards => host.Running?.Shards;
     public ShardSettings? ShardSettings => host.Running?.Settings;
     public ReadProgress Progress => host.Running?.Progress ?? ReadProgress.None;
     public StoredRows Stored { get; } = new(host.Context.Dependencies.Store, () => host.Pipeline);

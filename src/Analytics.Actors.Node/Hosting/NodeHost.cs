@@ -65,6 +65,9 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
             + $"analytics store skip {failed.Record.Partition.Topic} {failed.Record.Partition.Partition} {failed.Record.Offset}"
         : null;
 
+    /// <summary>One line that says why an executor or a consumer has failed, with the shard if one is the cause. Null if none has failed.</summary>
+    public string? FailureMessage => Failure.Exception?.InnerException?.Message;
+
     /// <summary>Whether the node has been ready at least once. After that, a missing dependency is a problem and not a part of startup.</summary>
     public bool WasReady { get; private set; }
 
@@ -149,11 +152,13 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     private async Task GiveUpAsync(NodeConnections connected, RunningNode node)
     {
         if (isStopping) return;
-        Context.Logger.LoopHangs(LoopHangs);
-        if (node.Loop.CurrentRecord is { } record) hungAt = new RecordFailedException(record, new TimeoutException(LoopHangs));
-        RecordLeaving("", LoopHangs);
+        var (shard, record) = node.Executors.Loops[await node.Watchdog.Hung.ConfigureAwait(false)].Current;
+        if (record is { } address) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
+        var reason = shard is null ? LoopHangs : $"{LoopHangs.TrimEnd('.')} in shard {shard}.";
+        Context.Logger.LoopHangs(reason);
+        RecordLeaving("", reason);
         await connected.Membership.GiveUpAsync().ConfigureAwait(false);
-        ending.TrySetResult(new ShutdownReason(true, LoopHangs));
+        ending.TrySetResult(new ShutdownReason(true, reason));
     }
 
     private void RecordLeaving(string by, string detail) => connections?.Registrar.Report(new ClusterEvent("leaving", options.NodeId, null, null, by, detail));

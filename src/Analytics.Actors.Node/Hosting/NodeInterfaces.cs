@@ -41,7 +41,7 @@ internal interface INodeInfo
 internal interface IShardAccess : INodeInfo
 {
     /// <summary>Null during startup.</summary>
-    LoopMailbox? Shards { get; }
+    ShardRouter? Shards { get; }
 
     /// <summary>Null during startup.</summary>
     ShardSettings? ShardSettings { get; }

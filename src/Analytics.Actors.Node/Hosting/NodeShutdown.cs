@@ -13,7 +13,7 @@ internal static class NodeShutdown
         if (running is not null)
         {
             // The store rejects all work of a node that was declared down.
-            if (connections.Registrar.IsDown) await running.Loop.LoseAllAsync(deadline.Share(0.1)).ConfigureAwait(false);
+            if (connections.Registrar.IsDown) running.Executors.LoseAll(context.Options.Shards);
             await deadline.WithinAsync(0.1, running.Watchdog.DisposeAsync().AsTask(), running.ConfigurationWatcher.DisposeAsync().AsTask())
                 .ConfigureAwait(false);
         }
@@ -23,10 +23,10 @@ internal static class NodeShutdown
             unfinished.Add("the node did not leave the cluster before the deadline, so the other nodes must detect that it is gone");
         if (running is not null)
         {
-            unfinished.AddRange(await running.Loop.ReleaseAllAsync(deadline.Until(0.8)).ConfigureAwait(false));
+            unfinished.AddRange(await running.Executors.ReleaseAllAsync(deadline.Until(0.8)).ConfigureAwait(false));
             if (!running.Outputs.Flush(deadline.Until(0.9)) && running.Outputs.InFlightCount is > 0 and var unsent)
                 unfinished.Add($"{unsent} records were not acknowledged and will be sent again");
-            running.Loop.End();
+            running.Executors.Dispose();
         }
 
         if (await deadline.WithinAsync(0.95, running?.Sources?.Consumers.DisposeAsync().AsTask(), connections.Brokers.DisposeAsync().AsTask())

@@ -25,7 +25,11 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private readonly NodeOptions options = context.Options;
     private readonly NodeDependencies parts = context.Dependencies;
     private readonly ConfigurationVersions versions = new(context.Dependencies.Store, context.Options);
-    private readonly LoopMailbox mailbox = new(context.Options.Limits.MailboxBytes);
+    private readonly ShardRouter router = new(
+        context.Options.Shards,
+        // Resharding compares the positions of all shards at one moment, which requires one thread.
+        Math.Min(1, context.Dependencies.AlignsShards ? 1 : context.Options.ExecutorsFor(Environment.ProcessorCount)),
+        context.Options.Limits.MailboxBytes);
 
     /// <summary>Returns the running node. If startup fails or is cancelled, this method releases the components that it has created.</summary>
     public async Task<RunningNode> RunAsync(DateTimeOffset startedAt, CancellationToken cancellation)
@@ -50,7 +54,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             await Task.Run(outputs.Prepare, CancellationToken.None).ConfigureAwait(false);
             if (options.Roles.Shard)
             {
-                pool = new ModulePool(context.Modules.Use(pipeline), options.Pools, mailbox.Post, context.Observer.CallFinished);
+                pool = new ModulePool(context.Modules.Use(pipeline), options.Pools, message => router.Post(message), context.Observer.CallFinished);
                 RequireCodeForResharding(pipeline);
             }
 
@@ -62,7 +66,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         catch
         {
             outputs.Dispose();
-            mailbox.Close();
+            router.Close();
             pool?.Dispose();
             throw;
         }
@@ -71,38 +75,42 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private RunningNode Assemble(CurrentSettings settings, OutputChannels outputs, ModulePool? pool, SourceReaders? sources)
     {
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
-        var watch = new ConfigurationWatcher(settings.Value, versions, parts.Store, mailbox, updater, context.Observer);
-        var targets = new EffectTargets(parts.Store, outputs, sources?.Consumers, pool, connections.Membership, watch);
-        var loop = new NodeLoop(CreateNodeSettings(settings.Value), mailbox, targets, context.Observer, options.NodeId, parts.Time);
+        var watch = new ConfigurationWatcher(settings.Value, versions, parts.Store, router, updater, context.Observer);
+        var isolation = new IsolationHub(router.ExecutorCount, (executor, message) => router.MailboxOf(executor).Post(message));
+        var targets = new EffectTargets(parts.Store, outputs, sources?.Consumers, pool, isolation, connections.Membership, watch);
+        var executors = new ShardExecutors(
+            CreateNodeSettings(settings.Value), router, targets, context.Observer, options.NodeId, parts.RebalanceDelay, parts.Time);
+        context.Observer.Metrics.Executors.Loads = executors.ReadLoads;
         return new RunningNode(settings, context.Observer, parts.Time)
         {
-            Shards = mailbox,
-            Loop = loop,
-            Watchdog = new LoopWatchdog(() => loop.Completion.IsCompleted ? null : loop.Turns, parts.WatchdogTime),
+            Shards = router,
+            Executors = executors,
+            Watchdog = new LoopWatchdog(
+                [.. executors.Loops.Select(loop => (Func<long?>)(() => loop.Completion.IsCompleted ? null : loop.Turns))], parts.WatchdogTime),
             Outputs = outputs,
             Pool = pool,
             Sources = sources,
-            Progress = sources is null ? ReadProgress.None : new ReadProgress(mailbox, sources.Consumers, sources.Opener, () => settings.Value),
+            Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Consumers, sources.Opener, () => settings.Value),
             ConfigurationWatcher = watch,
             Admin = new AdminServices(
                 new ConfigurationService(context, connections, watch, versions),
                 new PositionSetter(settings, parts.Store, connections.Lookup, sources?.Opener, parts.Time),
-                new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, mailbox, parts.Store, parts.Time, context.Logger),
-                new StationService(options, mailbox, parts.Store, parts.Time)),
+                new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, parts.Store, parts.Time, context.Logger),
+                new StationService(options, router, parts.Store, parts.Time)),
             History = CreateHistory(),
-            Failure = sources is null ? loop.Completion : Task.WhenAny(loop.Completion, sources.Consumers.Completion).Unwrap(),
+            Failure = sources is null ? executors.Completion : Task.WhenAny(executors.Completion, sources.Consumers.Completion).Unwrap(),
         };
     }
 
     private RunningNode Start(RunningNode node)
     {
-        node.Loop.Start();
+        node.Executors.Start();
         node.Watchdog.Start();
         node.Sources?.Opener.Start();
         node.ConfigurationWatcher.Start();
         if (!parts.AlignsShards) connections.Membership.Extend(node.History);
         // Last, because the cluster assigns shards from here on.
-        connections.Membership.Attach(node.Loop);
+        connections.Membership.Attach(node.Executors);
         return node;
     }
 
@@ -154,13 +162,14 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.Waiting.TotalMilliseconds / 5),
         ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
         Seed = Random.Shared.Next(),
+        Executors = router.ExecutorCount,
     };
 
     private OutputChannels CreateOutputs(CurrentSettings settings)
     {
         var producers = new OutputProducers(parts.Kafka, () => [.. settings.Value.PartitionCounts.Keys.Where(IsWritable)], context.KafkaLog);
         if (settings.Value.TopicBytesMax.Count > 0) producers.LimitBatchSize(settings.Value.TopicBytesMax.Values.Min());
-        var outputs = new OutputChannels(producers, context.Observer, message => mailbox.Queue.Post(message), parts.Time);
+        var outputs = new OutputChannels(producers, context.Observer, router.Post, parts.Time);
         outputs.SetMissingTopics(context.MissingTopics.All.Keys.ToHashSet());
         return outputs;
 
@@ -170,18 +179,21 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private SourceReaders CreateSources(CurrentSettings settings, KafkaClientOptions kafka)
     {
         var group = $"{options.Group}.sources";
-        var traces = new RecordTraces(group, options.Telemetry.TraceRatio, mailbox.Runs);
+        var mailboxes = new RunMailboxes(router);
+        var traces = new RecordTraces(group, options.Telemetry.TraceRatio, router.Runs);
         var schemas = SchemaDecoder.For(kafka, parts.Store as ISchemaVerdictStore, context.Observer.Warn, parts.Time);
-        var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), parts.Store, connections.Lookup, versions, mailbox,
+        var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), parts.Store, connections.Lookup, versions, router,
             context.Observer, options.NodeId, options.Commit.Interval, parts.Time, parts.AlignsShards);
         var consumers = new SourceConsumers(kafka, group, opener.SettingsOf, Deliver, opener.Reopen,
-            partition => mailbox.Runs(settings.Value.ReporterOf(partition)), context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas);
+            partition => router.Runs(settings.Value.ReporterOf(partition)), context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas);
         return new SourceReaders(opener, consumers);
 
         void Deliver(RunArrived fetched)
         {
             traces.Trace(fetched.Run);
-            mailbox.PostRun(fetched);
+            var topic = fetched.Run.Partition.Topic;
+            mailboxes.Post(0, fetched);
+            mailboxes.WaitForRoom(topic);
         }
     }
 

@@ -91,7 +91,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
                 stop.ThrowIfCancellationRequested();
                 if (node.Failure.IsFaulted || node.Ending.IsCompleted)
                     throw new ReshardRefusedException(node.FailureReason ?? "The temporary node that aligns the shards has stopped. Run the command again.");
-                var waits = await running.Shards.Ask(core => core.Alignment).WaitAsync(stop).ConfigureAwait(false);
+                var waits = (await running.Shards.AskAll(core => core.Alignment).WaitAsync(stop).ConfigureAwait(false)).Single();
                 if (running.HasOpenedSources && waits.IsAtBarrier && !isHolding)
                 {
                     isHolding = true;

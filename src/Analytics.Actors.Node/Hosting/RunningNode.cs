@@ -21,9 +21,9 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
     public ShardSettings Settings => settings.Value;
 
     /// <summary>Sends messages and queries to the shards of this node.</summary>
-    public required LoopMailbox Shards { get; init; }
+    public required ShardRouter Shards { get; init; }
 
-    public required NodeLoop Loop { get; init; }
+    public required ShardExecutors Executors { get; init; }
     public required LoopWatchdog Watchdog { get; init; }
     public required OutputChannels Outputs { get; init; }
     public required ModulePool? Pool { get; init; }
@@ -33,7 +33,7 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
     public required AdminServices Admin { get; init; }
     public required NodeHistory History { get; init; }
 
-    /// <summary>Faults when the shard loop or a consumer thread ends unexpectedly. The process should then exit.</summary>
+    /// <summary>Faults when an executor or a consumer thread ends unexpectedly. The process should then exit.</summary>
     public required Task Failure { get; init; }
 
     /// <summary>Whether every source partition has been examined once. The partitions that can be read are then being read.</summary>
@@ -45,7 +45,7 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
         if (Sources is { Opener.HasOpened: false }) return false;
         try
         {
-            return await Shards.Ask(core => core.Phases.All(slot => slot.Phase == ShardPhase.Running)).WaitAsync(timeout, time).ConfigureAwait(false);
+            return (await Shards.PhasesAsync().WaitAsync(timeout, time).ConfigureAwait(false)).All(slot => slot.Phase == ShardPhase.Running);
         }
         catch (Exception noResponse) when (noResponse is TimeoutException or OperationCanceledException)
         {
@@ -53,14 +53,16 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
         }
     }
 
-    /// <summary>Samples the counters that the node publishes in the store. Returns null if the loop is busy for a second or has ended.</summary>
+    /// <summary>Samples the counters that the node publishes in the store. Returns null if an executor is busy for a second or has ended.</summary>
     public async Task<NodeStats?> SampleAsync()
     {
         try
         {
-            var (count, applied) = await Shards.Ask(core => (core.Phases.Count(slot => slot.Phase == ShardPhase.Running), core.AppliedByTopic().Values.Sum()))
+            var parts = await Shards
+                .AskAll(core => (Running: core.Phases.Count(slot => slot.Phase == ShardPhase.Running), Applied: core.AppliedByTopic().Values.Sum()))
                 .WaitAsync(TimeSpan.FromSeconds(1), time).ConfigureAwait(false);
-            return new NodeStats(count, applied, Pool?.RunningCount ?? 0, ConfigurationWatcher.RunningVersion);
+            return new NodeStats(
+                parts.Sum(part => part.Running), parts.Sum(part => part.Applied), Pool?.RunningCount ?? 0, ConfigurationWatcher.RunningVersion);
         }
         catch (Exception noResponse) when (noResponse is TimeoutException or OperationCanceledException)
         {
@@ -68,8 +70,8 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
         }
     }
 
-    public Task<PendingCallStats> PendingCallsAsync() =>
-        Shards.Ask(core => PendingCallStats.Of(core, observer.LastHour, time.GetUtcNow().ToUnixTimeMilliseconds()));
+    public async Task<PendingCallStats> PendingCallsAsync() => PendingCallStats.Of(
+        await Shards.SelectAsync(PendingCallStats.Sample).ConfigureAwait(false), observer.LastHour, time.GetUtcNow().ToUnixTimeMilliseconds());
 }
 
 /// <summary>The components that read the source topics.</summary>

@@ -9,8 +9,6 @@ internal sealed class StopDeadline(TimeSpan whole, TimeProvider time)
 {
     private readonly long begun = time.GetTimestamp();
 
-    public TimeSpan Share(double share) => whole * share;
-
     /// <summary>What is left until so much of the whole has passed; a little where nothing is, so that what needs no time is done.</summary>
     public TimeSpan Until(double share)
     {

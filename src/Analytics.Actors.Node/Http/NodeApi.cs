@@ -1,13 +1,14 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Administration;
 using Analytics.Actors.Node.Http.Monitoring;
@@ -20,8 +21,8 @@ using Microsoft.AspNetCore.Routing;
 namespace Analytics.Actors.Node.Http;
 
 /// <summary>
-/// Maps the HTTP API: health, inspection routes and commands. State is read on the loop's thread in small queries, and cluster-wide responses are
-/// gathered from all nodes (<see cref="ClusterRoutes"/>). openapi.json describes every route.
+/// Maps the HTTP API: health, inspection routes and commands. State is read on the executors' threads in small queries, and cluster-wide responses
+/// are gathered from all nodes (<see cref="ClusterRoutes"/>). openapi.json describes every route.
 /// </summary>
 internal static class NodeApi
 {
@@ -38,21 +39,19 @@ internal static class NodeApi
         routes.MapGet("/health", (HttpRequest request) => HealthAsync(node, health, peers, request.HttpContext)).Needs(Right.Read).DisableRateLimiting();
         health.MapStatus(routes);
         ApiDocument.Map(routes, Root);
-        cluster.Get($"{Root}/cluster", async _ => ClusterViews.Cluster(node, await AskAsync(node, core => core.Phases.ToList())),
+        cluster.Get($"{Root}/cluster", async _ => ClusterViews.Cluster(node, await AskAsync(node, shards => shards.PhasesAsync())),
             (picture, _) => ClusterViews.Merged(picture, peers.Rows));
         cluster.Get($"{Root}/shards", async _ => await ShardsAsync(node),
             async (picture, _) => ClusterViews.WithOwners(node, picture, await OwnersAsync(node, node)));
         OverviewApi.MapCluster(routes, node);
         OverviewApi.MapNode(cluster, node, node, health);
         PositionApi.Map(routes, cluster, node, node, Root);
-        cluster.Get($"{Root}/marks", request => ListAsync(node, request, ClusterViews.DedupOffsets), (picture, request) =>
+        cluster.Get($"{Root}/marks", request => DedupOffsetsAsync(node, Limit(request)), (picture, request) =>
             ClusterMerge.First(ClusterMerge.List(picture, "shard", "topic", "partition"), Limit(request)));
-        cluster.Get($"{Root}/batches", request => ListAsync(node, request, WorkViews.Batches),
+        cluster.Get($"{Root}/batches", request => BatchesAsync(node, Limit(request)),
             (picture, request) => ClusterMerge.Batches(picture, Limit(request)));
-        cluster.Get($"{Root}/modules",
-            async _ => WorkViews.Modules(node, await AskAsync(node, WorkViews.OpenBatches), await AskAsync(node, WorkViews.Scores)),
-            (picture, _) => ClusterMerge.Modules(picture));
-        cluster.Get($"{Root}/counters", async _ => WorkViews.Counters(node, await AskAsync(node, core => core.AppliedByTopic())),
+        cluster.Get($"{Root}/modules", _ => ModulesAsync(node), (picture, _) => ClusterMerge.Modules(picture));
+        cluster.Get($"{Root}/counters", async _ => WorkViews.Counters(node, await AskAsync(node, shards => shards.AppliedByTopicAsync())),
             (picture, _) => ClusterMerge.Counters(picture));
         cluster.Get($"{Root}/problems", request => Task.FromResult<JsonNode>(WorkViews.Problems(node, ProblemLimit(request))),
             (picture, request) => ClusterMerge.Problems(picture, ProblemLimit(request)));
@@ -79,10 +78,19 @@ internal static class NodeApi
 
     private static int ProblemLimit(HttpRequest request) => JsonResponses.Limit(request, 100, RecentProblems.Kept);
 
-    private static async Task<JsonNode> ListAsync(IShardAccess node, HttpRequest request, Func<NodeCore, int, JsonArray> view)
+    private static async Task<JsonNode> DedupOffsetsAsync(IShardAccess node, int limit) =>
+        ClusterViews.DedupOffsets(await AskAsync(node, shards => shards.AskAll(core => ClusterViews.DedupOffsetLines(core, limit))), limit);
+
+    private static async Task<JsonNode> BatchesAsync(IShardAccess node, int limit) =>
+        WorkViews.Batches(await AskAsync(node, shards => shards.AskAll(core => WorkViews.BatchLines(core, limit))), limit);
+
+    private static async Task<JsonNode> ModulesAsync(NodeFacade node)
     {
-        var limit = Limit(request);
-        return await AskAsync(node, core => view(core, limit));
+        var open = await AskAsync(node, shards => shards.SelectManyAsync(WorkViews.OpenBatches));
+        var scores = await AskAsync(node, shards => shards.SelectManyAsync(shard => shard.Scores.Modules));
+        return WorkViews.Modules(
+            node, open.AggregateBy(count => count.Key, 0, (sum, count) => sum + count.Value).ToDictionary(StringComparer.Ordinal),
+            scores.ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal));
     }
 
     private static async Task<IReadOnlyList<ShardOwnerRow>> OwnersAsync(IShardAccess node, IClusterAccess cluster) => cluster.Cluster is { } registrar
@@ -92,17 +100,26 @@ internal static class NodeApi
     private static async Task<JsonArray> ShardsAsync(IShardAccess node)
     {
         var lags = await QueryAsync(node, node.Progress.LagsAsync);
-        return await AskAsync(node, core => ClusterViews.Shards(core, lags));
+        var lines = await AskAsync(node, shards => shards.AskAll(core => ClusterViews.Shards(core, lags)));
+        return new JsonArray([.. ShardQueries.InShardOrder(lines, line => line.Shard).Select(line => line.Json)]);
     }
 
-    internal static Task<T> AskAsync<T>(IShardAccess node, Func<NodeCore, T> question) => QueryAsync(node, () => node.Shards!.Ask(question));
+    internal static Task<T> AskAsync<T>(IShardAccess node, Func<ShardRouter, Task<T>> query) => QueryAsync(node, () => query(node.Shards!));
 
-    /// <summary>The same of each shard that runs here, one after the other, so that records pass between.</summary>
+    /// <inheritdoc cref="ShardRouter.AskShard"/>
+    internal static Task<T> AskShardAsync<T>(IShardAccess node, ShardId shard, Func<Shard?, T> query) =>
+        AskAsync(node, shards => shards.AskShard(shard, query));
+
+    internal static Task<bool> RunsAsync(IShardAccess node, ShardId shard) => AskShardAsync(node, shard, running => running is not null);
+
+    internal static Task<long> CountStationsAsync(IShardAccess node) => AskAsync(node, shards => shards.SumAsync(shard => shard.StationCount));
+
+    /// <summary>Queries the running shards one after the other, so that records are processed in between.</summary>
     internal static async Task<IReadOnlyList<T>> AskShardsAsync<T>(IShardAccess node, Func<Shard, IEnumerable<T>> question)
     {
         List<T> answers = [];
-        foreach (var shard in await AskAsync(node, core => core.Running.Select(shard => shard.Id).ToList()))
-            answers.AddRange(await AskAsync(node, core => core.Find(shard) is { } running ? question(running).ToList() : []));
+        foreach (var shard in await AskAsync(node, shards => shards.SelectAsync(shard => shard.Id)))
+            answers.AddRange(await AskShardAsync(node, shard, running => running is null ? [] : question(running).ToList()));
         return answers;
     }
 

@@ -121,6 +121,7 @@ internal sealed class NodeMetrics : IDisposable
 
         Forecasts = new ForecastMetrics(meter);
         History = new HistoryMetrics(meter);
+        Executors = new ExecutorMetrics(meter);
         Relay = new RelayMetrics(meter);
 
         checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
@@ -148,6 +149,8 @@ internal sealed class NodeMetrics : IDisposable
     public ForecastMetrics Forecasts { get; }
 
     public HistoryMetrics History { get; }
+
+    public ExecutorMetrics Executors { get; }
 
     public RelayMetrics Relay { get; }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Tool.Demo.Verification;
 
@@ -33,29 +34,26 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
 
     public async Task<string> PendingWorkAsync()
     {
-        var shards = await node.Running!.Shards.Ask(core =>
-        {
-            var owed = core.Running.Sum(shard => shard.Stations.Values.Sum(station => station.TriggerCount));
-            var batches = core.Running.Sum(shard => shard.Batches.Batches.Count + shard.Batches.WaitingRevisions);
-            var outputs = core.Running.Sum(shard => shard.Outputs.Outbox.Count);
-            var seconds = core.Running.Sum(shard => shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000));
-            return owed + batches + outputs + seconds == 0
-                ? ""
-                : string.Create(CultureInfo.InvariantCulture,
-                    $"{owed} pending calls, {batches} open batches, {outputs} unsent outputs, {seconds} stations with buffered charging orders");
-        }).ConfigureAwait(false);
-        if (shards.Length > 0) return shards;
+        var shards = await node.Running!.Shards.SelectAsync(shard => (
+            Calls: shard.Stations.Values.Sum(station => station.TriggerCount),
+            Batches: shard.Batches.Batches.Count + shard.Batches.WaitingRevisions,
+            Outputs: shard.Outputs.Outbox.Count,
+            Buffered: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000))).ConfigureAwait(false);
+        var (calls, batches) = (shards.Sum(shard => shard.Calls), shards.Sum(shard => shard.Batches));
+        var (outputs, buffered) = (shards.Sum(shard => shard.Outputs), shards.Sum(shard => shard.Buffered));
+        if (calls + batches + outputs + buffered > 0)
+            return string.Create(CultureInfo.InvariantCulture,
+                $"{calls} pending calls, {batches} open batches, {outputs} unsent outputs, {buffered} stations with buffered charging orders");
         var lag = (await LagsAsync().ConfigureAwait(false)).Values.Sum();
         return lag == 0 ? "" : $"lag of {lag} records";
     }
 
-    public Task<long> AppliedEventsAsync(IReadOnlySet<string> sources) => node.Running!.Shards.Ask(core =>
-        core.Running.Sum(shard => shard.AppliedByTopic.Where(topic => sources.Contains(topic.Key)).Sum(topic => topic.Value)));
+    public Task<long> AppliedEventsAsync(IReadOnlySet<string> sources) => node.Running!.Shards.SumAsync(shard =>
+        shard.AppliedByTopic.Where(topic => sources.Contains(topic.Key)).Sum(topic => topic.Value));
 
-    public async Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() => await node.Running!.Shards.Ask(core => core.Running
-        .SelectMany(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog && mark.Mark.AppliedCount > 0)
-            .Select(mark => AppliedChecksum.Of(shard.Id, mark.Source, mark.Mark.AppliedCount, mark.Mark.AppliedHash)))
-        .ToList()).ConfigureAwait(false);
+    public Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() => node.Running!.Shards
+        .SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog && mark.Mark.AppliedCount > 0)
+            .Select(mark => AppliedChecksum.Of(shard.Id, mark.Source, mark.Mark.AppliedCount, mark.Mark.AppliedHash)));
 
     public async Task<DemoActivity> ReadAsync()
     {
@@ -70,10 +68,9 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
             Missing = counters.Missing,
         };
         if (node.Running?.Shards is not { } shards) return activity;
-        var (stations, open) = await shards.Ask(core => (
-            (int)core.Running.Sum(shard => shard.StationCount),
-            core.Running.SelectMany(shard => shard.Batches.Batches.Keys).GroupBy(key => key.Module)
-                .ToDictionary(group => group.Key, group => group.LongCount()))).ConfigureAwait(false);
+        var stations = (int)await shards.SumAsync(shard => shard.StationCount).ConfigureAwait(false);
+        var open = (await shards.SelectManyAsync(shard => shard.Batches.Batches.Keys).ConfigureAwait(false)).GroupBy(key => key.Module)
+            .ToDictionary(group => group.Key, group => group.LongCount());
         return activity with { Stations = stations, OpenBatchesByModule = open, LagByTopic = await LagsAsync().ConfigureAwait(false) };
     }
 

@@ -51,6 +51,8 @@ internal sealed partial class Cluster : IAsyncDisposable
         }
         """;
 
+    private static readonly int[] ExecutorCounts = [3, 2, 1, 4];
+
     private readonly TestFolder folder = new();
     private readonly AnalyticsProcess? broker;
     private readonly KafkaServer? kafka;
@@ -64,6 +66,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     ];
     private readonly List<ClusterNode> nodes = [];
     private readonly List<(string Host, Forwarder Forwarder)> forwarders = [];
+    private int starts;
 
     private Cluster(KafkaServer kafka, string pipeline, IReadOnlyList<string> settings)
     {
@@ -157,6 +160,8 @@ internal sealed partial class Cluster : IAsyncDisposable
             nodes.Add(found = new ClusterNode(name, http));
         }
 
+        // The number differs between nodes and restarts. Another program is an earlier release, which has no such setting.
+        if (program is null) more = [$"executors={Text(ExecutorCounts[starts++ % ExecutorCounts.Length])}", .. more];
         var process = AnalyticsProcess.Start(
             folder.Path, crashAt is null ? [] : [(CrashPoint.Variable, crashAt)], ["node", .. SettingsOf(name, store, more)],
             network?.Namespace(name), program);

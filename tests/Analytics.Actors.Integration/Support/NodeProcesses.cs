@@ -76,11 +76,12 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     /// <summary>Starts the node, or the next one on the same database, and waits until it says that it is ready and healthy.</summary>
     public async Task StartNodeAsync()
     {
+        var isRestart = node is not null;
         node?.Dispose();
         string[] settings =
         [
             $"group={Group}", "nodeId=itp-1", $"pipeline={Pipeline}", $"shards={Shards}", $"store.path={Database}", $"kafka.bootstrapServers={Bootstrap}",
-            "http.port=0", "metrics.port=0", "log.format=json", "stopDeadlineSeconds=20",
+            "http.port=0", "metrics.port=0", "log.format=json", "stopDeadlineSeconds=20", $"executors={(isRestart ? 2 : 3)}",
             // An embedded broker answers an empty fetch only after this wait, and notices a member that is gone by its session.
             "kafka.consumer.fetch.wait.max.ms=2", "kafka.consumer.session.timeout.ms=4000", "kafka.consumer.heartbeat.interval.ms=500",
         ];

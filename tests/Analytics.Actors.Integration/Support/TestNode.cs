@@ -1,10 +1,12 @@
 using System.Text;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests;
@@ -70,6 +72,7 @@ internal sealed class TestNode : IAsyncDisposable
         Pipeline = "pipeline.json",
         Kafka = new KafkaOptions { BootstrapServers = bootstrapServers },
         Shards = shards,
+        Executors = 1,
         Store = new StoreOptions { Path = database },
         Pools = new Dictionary<string, int> { ["default"] = 4 },
         Cluster = ClusterOptions.Default with { Port = 0 },
@@ -105,11 +108,14 @@ internal sealed class TestNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Reads all shards at one moment, which requires a node with one executor.</summary>
+    public async Task<T> AskAsync<T>(Func<NodeCore, T> query) => (await Host.Running!.Shards.AskAll(query)).ShouldHaveSingleItem();
+
     /// <summary>Parts applied per source topic, ever: the marks are kept with the state.</summary>
-    public Task<Dictionary<string, long>> AppliedAsync() => Host.Running!.Shards.Ask(core => core.Running
-        .SelectMany(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog))
-        .GroupBy(mark => mark.Source.Topic)
-        .ToDictionary(topic => topic.Key, topic => topic.Sum(mark => mark.Mark.AppliedCount)));
+    public async Task<Dictionary<string, long>> AppliedAsync() =>
+        (await Host.Running!.Shards.SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog)
+            .Select(mark => (mark.Source.Topic, mark.Mark.AppliedCount))))
+        .GroupBy(mark => mark.Topic).ToDictionary(topic => topic.Key, topic => topic.Sum(mark => mark.AppliedCount));
 
     public async ValueTask DisposeAsync()
     {

@@ -32,7 +32,7 @@ public class NodeDefects
         node.Host.Failure.IsCompleted.ShouldBeFalse();
         // No message of a node: an invariant that is broken.
         node.Host.Running!.Shards.Post(new UnheardOf());
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Loop.Completion.WaitAsync(Waiting.Timeout));
+        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Executors.Completion.WaitAsync(Waiting.Timeout));
         await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.WaitAsync(Waiting.Timeout));
         node.Host.Context.Observer.Failure.ShouldNotBeNull();
         (await node.Host.IsReadyAsync()).ShouldBeFalse();

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests.CoreRules;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
@@ -25,7 +26,7 @@ public sealed class WholeNodeDefects(WholeNodeDefects.OneTopicNode started) : IC
         var upload = await started.UploadWithAsync("S199");
         BatchTests.Stations(upload).ShouldBe(stations);
         upload["stations"]!.AsArray().ShouldAllBe(item => (int)item!["saw"]! == 8);
-        (await started.Node.Host.Running!.Shards.Ask(core => core.Running.Sum(shard => shard.Stations.Keys.Count(station => station.StartsWith('S'))))).ShouldBe(200);
+        (await started.Node.Host.Running!.Shards.SumAsync(shard => shard.Stations.Keys.Count(station => station.StartsWith('S')))).ShouldBe(200);
     }
 
     /// <summary>The node that both tests share. It is started once.</summary>

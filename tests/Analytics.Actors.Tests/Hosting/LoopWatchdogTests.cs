@@ -12,11 +12,11 @@ public class LoopWatchdogTests
     {
         var (turns, looks) = (0L, 0);
         await using var watch = new LoopWatchdog(
-            () =>
+            [() =>
             {
                 Interlocked.Increment(ref looks);
                 return Volatile.Read(ref turns);
-            }, time);
+            }], time);
         watch.Start();
         var seconds = 0;
         for (var look = 0; look < 40; look++)
@@ -47,11 +47,11 @@ public class LoopWatchdogTests
     {
         var ended = new TaskCompletionSource();
         await using var watch = new LoopWatchdog(
-            () =>
+            [() =>
             {
                 ended.TrySetResult();
                 return null;
-            }, time);
+            }], time);
         watch.Start();
         await ended.Task;
         time.Advance(TimeSpan.FromSeconds(60));

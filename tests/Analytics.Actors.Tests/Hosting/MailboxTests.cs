@@ -27,16 +27,36 @@ public class MailboxTests
     }
 
     [Fact]
-    public async Task A_lane_with_a_place_of_its_own_does_not_wait_for_the_room_that_others_have_filled()
+    public async Task A_writer_waits_for_room_unless_its_lane_is_almost_empty()
     {
         var mailbox = new Mailbox<string>(10);
-        mailbox.Post("backlog", 10, 1, hasPlace: true);
-        var more = Task.Run(() => mailbox.Post("more backlog", 10, 1, hasPlace: true));
-        mailbox.Post("fresh", 10, 2, hasPlace: true).ShouldBeTrue();
-        mailbox.Take(TimeSpan.Zero).Select(taken => taken.Item).ShouldBe(["backlog", "fresh"], ignoreOrder: false);
-        mailbox.Done(20);
-        (await more).ShouldBeTrue();
-        mailbox.Take(TimeSpan.FromMinutes(1)).ShouldBe([("more backlog", 10)]);
+        mailbox.Post("backlog", 10, 1);
+        mailbox.HasRoom.ShouldBeTrue();
+        mailbox.Post("more backlog", 10, 1);
+        mailbox.HasRoom.ShouldBeFalse();
+        var (backlog, any) = (Task.Run(() => mailbox.WaitForRoom(1)), Task.Run(() => mailbox.WaitForRoom(null)));
+        mailbox.Post("fresh", 10, 2).ShouldBeTrue();
+        mailbox.WaitForRoom(2);
+        backlog.IsCompleted.ShouldBeFalse();
+
+        mailbox.Take(TimeSpan.Zero, 1).ShouldBe([("backlog", 10)]);
+        mailbox.Done(10);
+        mailbox.WaitForRoom(1);
+        any.IsCompleted.ShouldBeFalse();
+        mailbox.Take(TimeSpan.Zero, 1).ShouldBe([("fresh", 10)]);
+        mailbox.Done(10);
+        await Task.WhenAll(backlog, any).WaitAsync(Waiting.Timeout);
+    }
+
+    [Fact]
+    public async Task Closing_a_full_mailbox_ends_the_wait_for_room()
+    {
+        var mailbox = new Mailbox<string>(10);
+        mailbox.Post("large", 20);
+        var waiting = Task.Run(() => mailbox.WaitForRoom(null));
+        mailbox.Close();
+        await waiting.WaitAsync(Waiting.Timeout);
+        mailbox.Post("late", 1).ShouldBeFalse();
     }
 
     [Fact]

@@ -14,14 +14,14 @@ public class PendingCallStatsTests
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 3 }).Hold("m");
         var hour = new HourHistory();
-        PendingCallStats.Of(node.Core, hour, node.NowMs).ShouldBe(new PendingCallStats(0, null, 0));
+        PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(0, null, 0));
         for (var number = 0; number < 2; number++) node.Produce(Meters, Values(number, "S1", "S2", "S3"));
         node.Advance(90_000);
-        PendingCallStats.Of(node.Core, hour, node.NowMs).ShouldBe(new PendingCallStats(6, 90, null), "nothing was answered");
+        PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(6, 90, null), "nothing was answered");
         node.Complete("m", "S1", Result("{}"));
         for (var second = 0; second < 60; second++) Answer(hour, node.NowMs + second * 1_000);
         node.Advance(59_000);
-        var owed = PendingCallStats.Of(node.Core, hour, node.NowMs);
+        var owed = PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs);
         owed.Count.ShouldBe(5);
         owed.OldestSeconds.ShouldBe(149);
         owed.DoneInSeconds!.Value.ShouldBe(5, 0.5);

@@ -18,11 +18,11 @@ public class BatchViewTests
         node.Complete("m", "S1", Result("{}"));
         node.Produce(Meters, Values(2, "S4"));
         node.Advance(1_000);
-        WorkViews.Batches(node.Core, 10).Select(batch => batch!.ToJsonString()).ShouldBe(
+        WorkViews.Batches([WorkViews.BatchLines(node.Core, 10)], 10).Select(batch => batch!.ToJsonString()).ShouldBe(
         [
             $$"""{"batch_id":"METERS:0:1","module":"m","shard":0,"open":true,"expected":1,"answered":0,"opened":{{StartMs + 5_000}},"deadline":{{StartMs + 10_000}},"ended":null,"retained_until":null,"revision":0,"waits_for":["S4"]}""",
             $$"""{"batch_id":"METERS:0:0","module":"m","shard":0,"open":false,"expected":3,"answered":2,"opened":{{StartMs}},"deadline":null,"ended":{{StartMs + 5_000}},"retained_until":null,"revision":2,"waits_for":["S3"]}""",
         ]);
-        WorkViews.OpenBatches(node.Core)["m"].ShouldBe(1);
+        node.Core.Running.SelectMany(WorkViews.OpenBatches).ShouldBe([KeyValuePair.Create("m", 1)]);
     }
 }

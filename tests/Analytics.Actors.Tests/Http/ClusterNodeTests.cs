@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Loop;
 
 namespace Analytics.Actors.Tests.Http;
 
@@ -118,8 +119,8 @@ public sealed class ClusterNodeTests : IDisposable
         {
             var shard = one.Host.Options.ShardOf("S1");
             var stopping = one.Host.StopAsync();
-            await one.WaitUntilAsync("only the shard of the blocked call is left", () => one.Host.Running!.Shards.Ask(core =>
-                core.Phases.ToList() is [var slot] && slot.Shard == shard && slot.Phase != ShardPhase.Running));
+            await one.WaitUntilAsync("only the shard of the blocked call is left", async () =>
+                await one.Host.Running!.Shards.PhasesAsync() is [var slot] && slot.Shard == shard && slot.Phase != ShardPhase.Running);
             // A shard waits for its calls for half of the stop deadline.
             clock.Offset = one.Host.Options.StopDeadline / 2;
             (await stopping).ShouldHaveSingleItem()
@@ -146,9 +147,9 @@ public sealed class ClusterNodeTests : IDisposable
         await OwnsAsync(shards, LiveNode.Shards);
         for (var station = 0; station < 20; station++) await platform.SendAsync(Meter, $$"""{"stationId": "S{{station}}", "meterPower": 1}""");
         await shards.WaitUntilAsync("20 parts applied",
-            async () => await shards.Host.Running!.Shards.Ask(core => core.AppliedByTopic().GetValueOrDefault(Meter)) == 20);
+            async () => (await shards.Host.Running!.Shards.AppliedByTopicAsync()).GetValueOrDefault(Meter) == 20);
 
-        (await router.Host.Running!.Shards.Ask(core => core.Phases.Count())).ShouldBe(0);
+        (await router.Host.Running!.Shards.PhasesAsync()).ShouldBeEmpty();
         (await router.Host.Running!.Progress.SourcesAsync()).ShouldBeEmpty("it has no shards that read");
         router.Host.Options.WithoutEffect.ShouldBe(["the router role"]);
         foreach (var node in new[] { router, shards })
@@ -213,9 +214,9 @@ public sealed class ClusterNodeTests : IDisposable
         }
     }
 
-    private static Task<Dictionary<int, long>> EpochsAsync(LiveNode node) =>
-        node.Host.Running!.Shards.Ask(core => core.Phases.Where(slot => slot.Phase == ShardPhase.Running)
-            .ToDictionary(slot => slot.Shard.Value, slot => core.Find(slot.Shard)!.Epoch.Value));
+    private static async Task<Dictionary<int, long>> EpochsAsync(LiveNode node) =>
+        (await node.Host.Running!.Shards.PhasesAsync()).Where(slot => slot.Phase == ShardPhase.Running)
+            .ToDictionary(slot => slot.Shard.Value, slot => slot.Epoch!.Value.Value);
 
     private static async Task<List<ClusterEvent>> EventsAsync(LiveNode node, Func<List<ClusterEvent>, bool> isSo)
     {

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Engine.Protocol;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Pipeline;
@@ -57,7 +58,7 @@ public sealed class EngineTests : IDisposable
         await first.StartAsync();
         await second.StartAsync();
         await first.WaitUntilAsync("both have shards",
-            async () => await first.Host.Running!.Shards.Ask(core => core.Running.Count()) > 0 && await second.Host.Running!.Shards.Ask(core => core.Running.Count()) > 0);
+            async () => await first.Host.Running!.Shards.SumAsync(_ => 1) > 0 && await second.Host.Running!.Shards.SumAsync(_ => 1) > 0);
         await using var platform = new Platform(broker, pipeline);
         var stations = Enumerable.Range(0, 16).Select(number => $"S{number}").ToList();
         await platform.SendAsync("METERS", JsonSerializer.Serialize(stations.Select((station, value) => new { stationId = station, value })));

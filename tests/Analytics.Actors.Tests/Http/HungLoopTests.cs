@@ -1,5 +1,6 @@
 using System.Net;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests.Hosting;
 
 namespace Analytics.Actors.Tests.Http;
@@ -26,9 +27,9 @@ public class HungLoopTests
             await first.WaitUntilAsync("both run shards", async () => await ShardsAsync(first) > 0 && await ShardsAsync(second) > 0);
 
             var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var held = first.Host.Running!.Shards.Ask(core =>
+            var held = first.Host.Running!.Shards.AskAll(core =>
             {
-                blocked.SetResult();
+                blocked.TrySetResult();
                 hold.Wait();
                 return 0;
             });
@@ -52,5 +53,5 @@ public class HungLoopTests
         }
     }
 
-    private static async Task<int> ShardsAsync(LiveNode node) => await node.Host.Running!.Shards.Ask(core => core.Running.Count());
+    private static async Task<long> ShardsAsync(LiveNode node) => await node.Host.Running!.Shards.SumAsync(_ => 1);
 }

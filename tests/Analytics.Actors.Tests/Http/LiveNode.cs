@@ -90,6 +90,7 @@ internal sealed class LiveNode : IAsyncDisposable
         Pipeline = "pipeline.json",
         Kafka = new KafkaOptions { BootstrapServers = brokers },
         Shards = Shards,
+        Executors = 3,
         Store = new StoreOptions { Path = Path.Combine(folder, "node.db") },
         Pools = new Dictionary<string, int> { ["default"] = 4 },
         Http = new EndpointOptions("127.0.0.1", 0),

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests.Pipeline;
 
 namespace Analytics.Actors.Tests.Http;
@@ -39,26 +40,26 @@ public sealed class ReadingOrderTests : IDisposable
         await using var platform = new Platform(broker, pipeline);
         await platform.SendAsync("A", """{"stationId": "S1", "n": 1}""");
         await node.WaitAppliedAsync("A", 1);
-        var loop = node.Host.Running!.Shards;
+        var loop = node.Host.Running!.Shards.MailboxOf(0);
 
         Task? holding = null;
         using var isOver = new ManualResetEventSlim(false);
-        await HoldingAsync<NodeCore>(() => loop.Ask, () =>
+        await HoldingAsync<NodeCore>(() => query => LoopQuery<NodeCore>.Post(loop, query), () =>
         {
             // Both are taken from the mailbox at once.
-            holding = loop.Ask(_ =>
+            holding = LoopQuery<NodeCore>.Post(loop, _ =>
             {
                 isOver.Wait();
                 return 0;
             });
             // What comes of it is a dead letter, and whatever would send that is closed by then.
             platform.SendAsync("B", "no JSON", 0, "S1").GetAwaiter().GetResult();
-            SpinWait.SpinUntil(() => loop.Queue.Count > 1, Waiting.Timeout).ShouldBeTrue();
+            SpinWait.SpinUntil(() => loop.Count > 1, Waiting.Timeout).ShouldBeTrue();
         });
         (await node.Host.StopAsync()).ShouldNotBeEmpty();
         isOver.Set();
         await holding!;
-        await node.Host.Running!.Loop.Completion;
+        await node.Host.Running!.Executors.Completion;
         node.Host.FailureReason.ShouldBeNull();
     }
 
@@ -84,7 +85,7 @@ public sealed class ReadingOrderTests : IDisposable
     private async Task<LiveNode> StartedAsync(TimeSpan? stopDeadline = null)
     {
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName);
-        var node = new LiveNode(stopDeadline is { } limit ? options with { StopDeadline = limit } : options, pipeline);
+        var node = new LiveNode(stopDeadline is { } limit ? options with { StopDeadline = limit, Executors = 1 } : options, pipeline);
         await node.StartAsync();
         await node.WaitReadyAsync();
         return node;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tests.Http;
 
 namespace Analytics.Actors.Tests.Recompute;
@@ -63,8 +64,8 @@ public sealed class RecomputeProperties
             await cluster.SendAsync(topic, partition, value, times[^1], station);
             await cluster.Node!.WaitAppliedAsync(topic, applied[topic] = applied.GetValueOrDefault(topic) + events);
             // An input must not depend on how fast the calls of the previous record are.
-            await cluster.Node.WaitUntilAsync("all calls have ended", () => cluster.Node.Host.Running!.Shards.Ask(
-                core => core.Running.All(shard => Stations.All(id => shard.Stations.GetValueOrDefault(id) is not { TriggerCount: > 0 }))));
+            await cluster.Node.WaitUntilAsync("all calls have ended", async () => await cluster.Node.Host.Running!.Shards.SumAsync(
+                shard => Stations.Count(id => shard.Stations.GetValueOrDefault(id) is { TriggerCount: > 0 })) == 0);
         }
 
         var sinceMs = times[random.Next(10, 25)];

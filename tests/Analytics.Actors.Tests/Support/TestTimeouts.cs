@@ -33,12 +33,13 @@ internal static class TestTimeouts
     public static AkkaConfigurationBuilder WithTestTimeouts(this AkkaConfigurationBuilder builder) =>
         builder.AddHocon(Hocon, HoconAddMode.Prepend).AddStartup((system, _) => TestFailureDetector.Register(system));
 
-    /// <summary>Configures Akka for tests, and pauses the clocks of membership and of the loop watchdog.</summary>
+    /// <summary>Configures Akka for tests, pauses the clocks of membership and of the loop watchdog, and keeps shards on their executors.</summary>
     public static NodeDependencies WithTestTimeouts(this NodeDependencies parts) => parts with
     {
         Akka = builder => builder.WithTestTimeouts(),
         MembershipTime = new PausedClock(),
         WatchdogTime = new ManualTime(),
+        RebalanceDelay = Timeout.InfiniteTimeSpan,
         MinQueryTimeout = Waiting.Timeout,
     };
 

@@ -38,14 +38,14 @@ internal sealed class DeadLetterService : IDisposable
     private readonly string nodeId;
     private readonly int shardsEver;
     private readonly CurrentSettings settings;
-    private readonly LoopMailbox shards;
+    private readonly ShardRouter shards;
     private readonly IDeadLetterStore store;
     private readonly TimeProvider time;
     private readonly ILogger logger;
 
     /// <param name="shardsEver">The highest number of shards that the store has ever had.</param>
     public DeadLetterService(
-        string nodeId, int shardsEver, CurrentSettings settings, LoopMailbox shards, IDeadLetterStore store, TimeProvider time, ILogger logger)
+        string nodeId, int shardsEver, CurrentSettings settings, ShardRouter shards, IDeadLetterStore store, TimeProvider time, ILogger logger)
     {
         this.nodeId = nodeId;
         this.shardsEver = shardsEver;
@@ -218,9 +218,8 @@ internal sealed class DeadLetterService : IDisposable
             var begun = desk.time.GetTimestamp();
             while (true)
             {
-                var found = await desk.shards.Ask(core => core.Phases.Any(slot => slot.Shard == shard && slot.Phase == ShardPhase.Running)
-                    ? (core.Find(shard)!.Epoch, core.Find(shard)!.IsFull)
-                    : ((Epoch, bool)?)null).ConfigureAwait(false);
+                var found = await desk.shards.AskActiveShard(shard, active => active is null ? ((Epoch, bool)?)null : (active.Epoch, active.IsFull))
+                    .ConfigureAwait(false);
                 if (found is not { } running) return null;
                 if (!running.Item2) return running.Item1;
                 if (desk.time.GetElapsedTime(begun) > CommitLimit) return null;

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -11,7 +10,7 @@ namespace Analytics.Actors.Node.Hosting.Administration;
 internal readonly record struct StationReceipt(ShardId Shard, StationCommandOutcome Outcome, string Why);
 
 /// <summary>Pauses, resumes and forgets stations for operators. A command goes to the station's shard if this node owns that shard.</summary>
-internal sealed class StationService(NodeOptions options, LoopMailbox shards, ICheckpointStore store, TimeProvider time)
+internal sealed class StationService(NodeOptions options, ShardRouter shards, ICheckpointStore store, TimeProvider time)
 {
     // A checkpoint may have to wait for a database that is away; the order stands, only nobody waits for its end.
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
@@ -19,9 +18,7 @@ internal sealed class StationService(NodeOptions options, LoopMailbox shards, IC
     public async Task<StationReceipt> ExecuteAsync(string station, StationCommand order, string by)
     {
         var shard = options.ShardOf(station);
-        var epoch = await shards.Ask(core => core.Phases.Any(slot => slot.Shard == shard && slot.Phase == ShardPhase.Running)
-            ? core.Find(shard)!.Epoch
-            : (Epoch?)null).ConfigureAwait(false);
+        var epoch = await shards.AskActiveShard(shard, active => active?.Epoch).ConfigureAwait(false);
         if (epoch is not { } owned) return new StationReceipt(shard, StationCommandOutcome.NotCarriedOut, await ElsewhereAsync(shard).ConfigureAwait(false));
         try
         {

@@ -6,7 +6,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>Reports the read positions and lag of a node's shards. It serves monitoring only and does not affect processing.</summary>
-internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams, SourceOpener? opener, Func<ShardSettings> settings)
+internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? streams, SourceOpener? opener, Func<ShardSettings> settings)
 {
     /// <summary>Of a node that has not started: it has read nothing.</summary>
     public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("The node has not started."));
@@ -21,11 +21,11 @@ internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams
     public async Task<IReadOnlyList<(TopicPartition Partition, long Next, long? End)>> SourcesAsync()
     {
         if (shards is null || streams is null || opener is null) return [];
-        var (running, here) = await shards.Ask(core => (
-            core.Running.Select(shard => shard.Id).ToHashSet(),
-            core.Running.SelectMany(shard => opener.Opened.Select(partition => (Partition: partition, Next: shard.PositionOf(partition))))
-                .Where(position => position.Next is not null).GroupBy(position => position.Partition)
-                .ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next!.Value)))).ConfigureAwait(false);
+        var read = await shards.SelectAsync(shard =>
+            (shard.Id, Positions: opener.Opened.Select(partition => (Partition: partition, Next: shard.PositionOf(partition))).ToList())).ConfigureAwait(false);
+        var running = read.Select(shard => shard.Id).ToHashSet();
+        var here = read.SelectMany(shard => shard.Positions).Where(position => position.Next is not null).GroupBy(position => position.Partition)
+            .ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next!.Value));
         var elsewhere = opener.Stored.Where(position => !running.Contains(position.Shard))
             .ToLookup(position => position.Position.Partition, position => position.Position.Next);
         var told = here.Where(position => running.Contains(settings().ReporterOf(position.Key))).ToList();
@@ -40,9 +40,9 @@ internal sealed class ReadProgress(LoopMailbox? shards, SourceConsumers? streams
     public async Task<IReadOnlyDictionary<ShardId, long>> LagsAsync()
     {
         if (shards is null || streams is null || opener is null) return new Dictionary<ShardId, long>();
-        var positions = await shards.Ask(core => core.Running.SelectMany(shard => opener.Opened
+        var positions = await shards.SelectManyAsync(shard => opener.Opened
             .Where(partition => (settings().ReaderOf(partition) ?? shard.Id) == shard.Id)
-            .Select(partition => (Shard: shard.Id, Partition: partition, Next: shard.PositionOf(partition)))).ToList()).ConfigureAwait(false);
+            .Select(partition => (Shard: shard.Id, Partition: partition, Next: shard.PositionOf(partition)))).ConfigureAwait(false);
         var ends = new Dictionary<TopicPartition, long?>();
         foreach (var partition in positions.Select(position => position.Partition).Distinct())
             ends[partition] = await streams.EndOf(partition).ConfigureAwait(false);

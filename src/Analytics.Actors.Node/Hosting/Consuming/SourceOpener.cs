@@ -48,7 +48,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private readonly PositionLookup lookup;
     private readonly WarmStart warmStart;
     private readonly ConfigurationVersions versions;
-    private readonly LoopMailbox shards;
+    private readonly ShardRouter shards;
     private readonly NodeObserver observer;
     private readonly string node;
     private readonly TimeSpan commitInterval;
@@ -79,7 +79,7 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     public SourceOpener(
         ShardSettings settings, IReadOnlyList<SourceTopic> topics, ICheckpointStore store, PositionLookup lookup, ConfigurationVersions versions,
-        LoopMailbox shards, NodeObserver observer,
+        ShardRouter shards, NodeObserver observer,
         string node, TimeSpan commitInterval, TimeProvider time, bool linesUp = false)
     {
         this.store = store;
@@ -275,7 +275,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         // A topic had so many partitions when it was seen first.
         var firstCounts = rows.Values.GroupBy(row => row.Partition.Topic).ToDictionary(known => known.Key, known => known.Min(row => row.PartitionCount));
         // Also what the shards here have read since their last checkpoint: a log may have lost just that.
-        var read = await shards.Ask(core => core.Running.SelectMany(shard => shard.Positions.Values).ToList()).WaitAsync(stopping.Token).ConfigureAwait(false);
+        var read = await shards.SelectManyAsync(shard => shard.Positions.Values).WaitAsync(stopping.Token).ConfigureAwait(false);
         var positions = stored.Select(position => position.Position).Concat(read).ToLookup(position => position.Partition);
         var facts = partitions.ToDictionary(partition => partition, partition => new IncarnationFacts
         {
@@ -384,7 +384,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private async Task CommitAsync()
     {
         if (committedAt is { } at && time.GetElapsedTime(at) < commitInterval) return;
-        if (!await shards.Ask(core => core.Find(new ShardId(0)) is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
+        if (!await shards.AskShard(new ShardId(0), shard => shard is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
         if (MinOffsets() is not { Count: > 0 } least) return;
         committedAt = time.GetTimestamp();
         var note = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), (long)commitInterval.TotalMilliseconds);

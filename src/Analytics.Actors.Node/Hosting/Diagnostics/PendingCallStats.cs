@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Shards;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
@@ -8,11 +8,13 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// minute.</param>
 internal readonly record struct PendingCallStats(int Count, double? OldestSeconds, double? DoneInSeconds)
 {
-    /// <summary>On the loop's thread.</summary>
-    public static PendingCallStats Of(NodeCore core, HourHistory hour, long nowMs)
+    /// <summary>Runs on the thread of the shard's executor.</summary>
+    public static (int Count, long? OldestMs) Sample(Shard shard) => (shard.Calls.PendingCount, shard.Calls.OldestPendingMs);
+
+    public static PendingCallStats Of(IReadOnlyList<(int Count, long? OldestMs)> shards, HourHistory hour, long nowMs)
     {
-        var (count, pace) = (core.PendingCalls, hour.OutcomesPerSecond(nowMs));
-        return new PendingCallStats(count, (nowMs - core.Running.Min(shard => shard.Calls.OldestPendingMs)) / 1000.0,
+        var (count, pace) = (shards.Sum(shard => shard.Count), hour.OutcomesPerSecond(nowMs));
+        return new PendingCallStats(count, (nowMs - shards.Min(shard => shard.OldestMs)) / 1000.0,
             count == 0 ? 0 : pace > 0 ? count / pace : null);
     }
 }

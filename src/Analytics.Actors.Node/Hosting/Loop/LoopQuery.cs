@@ -10,7 +10,15 @@ internal abstract class LoopQuery<TState>
 
     public abstract void Cancel();
 
-    /// <summary>The loop has ended: closes its mailbox and cancels what is left of it, so that nobody waits for ever.</summary>
+    /// <summary>Posts a query, and returns a task for its result.</summary>
+    public static Task<T> Post<T>(Mailbox<object> mailbox, Func<TState, T> query)
+    {
+        var queued = new LoopQuery<TState, T>(query);
+        if (!mailbox.Post(queued)) queued.Cancel();
+        return queued.Completion;
+    }
+
+    /// <summary>Closes the mailbox of a loop that has ended and cancels the remaining queries, so that no caller waits forever.</summary>
     public static void CancelAll(IReadOnlyList<(object Item, long Bytes)> taken, Mailbox<object> mailbox)
     {
         mailbox.Close();
@@ -33,7 +41,7 @@ internal sealed class LoopQuery<TState, TAnswer>(Func<TState, TAnswer> question)
         }
         catch (Exception failure)
         {
-            // The asker's failure, not the loop's.
+            // A failed query must not end the loop.
             answer.TrySetException(failure);
         }
     }

@@ -1,13 +1,13 @@
 namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
-/// A multi-writer, single-reader mailbox that is bounded by bytes. A writer of data blocks while the mailbox is full. Control messages (items of 0
-/// bytes, such as commands and outcomes) never block and are taken before data, so that a backlog cannot delay a message that the loop is waiting
-/// for.
+/// A multi-writer, single-reader mailbox that is bounded by bytes. Posting never blocks, and a writer of data calls <see cref="WaitForRoom"/> after
+/// each item. Control messages (items of 0 bytes, such as commands and outcomes) are taken before data, so that a backlog cannot delay a message
+/// that the loop is waiting for.
 /// </summary>
 internal sealed class Mailbox<T>(long bytesMax)
 {
-    /// <summary>The most data taken at once, after which orders have their turn again.</summary>
+    /// <summary>The most data that is taken at once, before control messages are taken again.</summary>
     public const long DataBytesPerTake = 256 * 1024;
 
     private readonly Lock gate = new();
@@ -15,7 +15,7 @@ internal sealed class Mailbox<T>(long bytesMax)
     private readonly ManualResetEventSlim hasControl = new(false);
     private readonly ManualResetEventSlim hasRoom = new(true);
 
-    // By lane, and the lanes that hold something in turn.
+    // The data of each lane, and the non-empty lanes in the order of their turns.
     private readonly Dictionary<int, Queue<(T Item, long Bytes)>> data = [];
     private readonly Queue<Queue<(T Item, long Bytes)>> turns = new();
     private int dataCount;
@@ -29,37 +29,47 @@ internal sealed class Mailbox<T>(long bytesMax)
         get { lock (gate) return control.Count + dataCount; }
     }
 
-    /// <summary>Puts an item in; false where the mailbox is closed. Waits for room if it has bytes.</summary>
+    public bool HasRoom
+    {
+        get { lock (gate) return isClosed || bytes <= bytesMax; }
+    }
+
+    /// <summary>Adds an item, even to a full mailbox. Returns false if the mailbox is closed.</summary>
     /// <param name="lane">Data of one lane keeps its order; lanes take turns.</param>
-    /// <param name="hasPlace">The lane is one of few, and finds room for one item whatever the others have inside.</param>
-    public bool Post(T item, long itemBytes = 0, int lane = 0, bool hasPlace = false)
+    public bool Post(T item, long itemBytes = 0, int lane = 0)
+    {
+        lock (gate)
+        {
+            // Checked under the lock, so that the reader finds every accepted item after it has closed the mailbox.
+            if (isClosed) return false;
+            if (itemBytes == 0)
+            {
+                control.Add((item, 0));
+                hasControl.Set();
+            }
+            else
+            {
+                var waiting = QueueOf(lane);
+                if (waiting.Count == 0) turns.Enqueue(waiting);
+                waiting.Enqueue((item, itemBytes));
+                dataCount++;
+                bytes += itemBytes;
+            }
+
+            hasItems.Set();
+            return true;
+        }
+    }
+
+    /// <summary>Blocks until the mailbox is within its limit or closed.</summary>
+    /// <param name="lane">The wait also ends when this lane holds at most one item, so that the backlog of other lanes does not delay it.</param>
+    public void WaitForRoom(int? lane)
     {
         while (true)
         {
             lock (gate)
             {
-                // Under the lock: nothing comes in after the close, so that what the reader finds then is all there ever is.
-                if (isClosed) return false;
-                var waiting = itemBytes == 0 ? null : QueueOf(lane);
-                if (waiting is null || bytes == 0 || bytes + itemBytes <= bytesMax || (hasPlace && waiting.Count == 0))
-                {
-                    if (waiting is null)
-                    {
-                        control.Add((item, 0));
-                        hasControl.Set();
-                    }
-                    else
-                    {
-                        if (waiting.Count == 0) turns.Enqueue(waiting);
-                        waiting.Enqueue((item, itemBytes));
-                        dataCount++;
-                    }
-
-                    bytes += itemBytes;
-                    hasItems.Set();
-                    return true;
-                }
-
+                if (isClosed || bytes <= bytesMax || (lane is { } own && QueueOf(own).Count <= 1)) return;
                 hasRoom.Reset();
             }
 
@@ -74,9 +84,9 @@ internal sealed class Mailbox<T>(long bytesMax)
     }
 
     /// <summary>
-    /// Waits for items, at most so long, and takes all orders and some data. The list is valid until the next call.
+    /// Waits for items until the timeout, and takes all control messages and some data. The list is valid until the next call.
     /// </summary>
-    /// <param name="dataBytes">Takes data until it has so much; none where it is 0.</param>
+    /// <param name="dataBytes">Data is taken until it reaches this size. 0 takes no data.</param>
     public IReadOnlyList<(T Item, long Bytes)> Take(TimeSpan atMost, long dataBytes = DataBytesPerTake)
     {
         if (atMost > TimeSpan.Zero) hasItems.Wait(atMost);
@@ -106,7 +116,7 @@ internal sealed class Mailbox<T>(long bytesMax)
         return Take(TimeSpan.Zero, 0);
     }
 
-    /// <summary>An item that was taken has been dealt with: its bytes make room.</summary>
+    /// <summary>Frees the bytes of an item that has been processed.</summary>
     public void Done(long itemBytes)
     {
         if (itemBytes == 0) return;

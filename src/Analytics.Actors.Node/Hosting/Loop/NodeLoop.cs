@@ -1,9 +1,9 @@
+using System.Diagnostics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting.Calls;
@@ -21,25 +21,29 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 /// <param name="Sources">Null on a node without the role <c>shard</c>, whose loop only responds to queries.</param>
 /// <param name="Pool">Null on a node without the role <c>shard</c>.</param>
 internal sealed record EffectTargets(
-    ICheckpointStore Store, OutputChannels Outputs, SourceConsumers? Sources, ModulePool? Pool, ClusterMembership Cluster, ConfigurationWatcher Configurations);
+    ICheckpointStore Store, OutputChannels Outputs, SourceConsumers? Sources, ModulePool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
+    ConfigurationWatcher Configurations);
 
 /// <summary>
-/// The event loop that runs all shards of a node on one thread. It passes messages from its mailbox to the core and executes the resulting effects on
-/// Kafka, the store and the module pool. All decisions are made by the core.
+/// The event loop of one shard executor, which runs a share of the node's shards on one thread. It passes messages from its mailbox to its core and
+/// executes the resulting effects on Kafka, the store and the module pool. All decisions are made by the core.
 /// </summary>
-internal sealed class NodeLoop : IShardOwner
+internal sealed class NodeLoop
 {
     // The number of messages that are handled before their effects are executed.
     private const int SettleAfter = 64;
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(500);
 
-    private readonly LoopMailbox mailbox;
+    private readonly int number;
+    private readonly ShardRouter router;
+    private readonly Mailbox<object> mailbox;
     private readonly NodeCore core;
     private readonly ICheckpointStore store;
     private readonly OutputChannels outputs;
     private readonly SourceConsumers? sources;
     private readonly ModulePool? pool;
+    private readonly IsolationHub isolation;
     private readonly ClusterMembership cluster;
     private readonly ConfigurationWatcher configurations;
     private readonly NodeObserver observer;
@@ -60,18 +64,19 @@ internal sealed class NodeLoop : IShardOwner
     private volatile StoreRefusedException? refusal;
     private int unsettled;
     private long turns;
+    private long busyTicks;
 
-    public NodeLoop(NodeSettings settings, LoopMailbox mailbox, EffectTargets targets, NodeObserver observer, string owner, TimeProvider time)
+    public NodeLoop(
+        int number, NodeCore core, ShardRouter router, EffectTargets targets, ShardMoveTracker moves, NodeObserver observer, string owner, TimeProvider time)
     {
-        (store, outputs, sources, pool, cluster, configurations) = targets;
-        this.mailbox = mailbox;
-        this.observer = observer;
-        this.owner = owner;
-        this.time = time;
-        core = new NodeCore(settings);
-        moves = new ShardMoveTracker(observer, time);
-        thread = new Thread(Run) { IsBackground = true, Name = "shards" };
+        (store, outputs, sources, pool, isolation, cluster, configurations) = targets;
+        (this.number, this.core, this.router, this.moves, this.observer, this.owner, this.time) = (number, core, router, moves, observer, owner, time);
+        mailbox = router.MailboxOf(number);
+        thread = new Thread(Run) { IsBackground = true, Name = router.ExecutorCount == 1 ? "shards" : $"shards-{number}" };
     }
+
+    /// <summary>The total time in which the loop was not waiting for messages.</summary>
+    public TimeSpan BusyTime => Stopwatch.GetElapsedTime(0, Volatile.Read(ref busyTicks));
 
     /// <summary>A progress counter. It increases with every message, and at least twice per second.</summary>
     public long Turns => Volatile.Read(ref turns);
@@ -79,21 +84,33 @@ internal sealed class NodeLoop : IShardOwner
     /// <summary>Completes when the loop ends. It faults if a violated invariant ended the loop.</summary>
     public Task Completion => finished.Task;
 
-    /// <summary>The record that the loop is processing. Other threads may read it only while the loop hangs.</summary>
-    public RecordAddress? CurrentRecord => core.CurrentRecord;
+    /// <summary>The shard and the record that the loop is processing. Other threads may read them only while the loop hangs.</summary>
+    public (ShardId? Shard, RecordAddress? Record) Current => (core.CurrentShard, core.CurrentRecord);
 
     public void Start() => thread.Start();
 
-    /// <summary>Releases all shards gracefully, and waits for that until the timeout. Returns one line for each shard with unfinished work.</summary>
-    public async Task<IReadOnlyList<string>> ReleaseAllAsync(TimeSpan limit)
+    /// <summary>Releases a shard gracefully. The task also completes if the loop has ended.</summary>
+    public Task ReleaseAsync(ShardId shard)
     {
-        mailbox.Post(new StopRequested());
+        TaskCompletionSource? release;
+        lock (releases)
+        {
+            if (!releases.TryGetValue(shard, out release))
+                releases.Add(shard, release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        }
+
+        return mailbox.Post(new ShardsRevoked([shard])) ? release.Task : Task.CompletedTask;
+    }
+
+    /// <summary>Waits until the loop has released all its shards or the timeout expires. Returns one line for each shard that it still holds.</summary>
+    public async Task<IReadOnlyList<string>> AwaitReleasesAsync(TimeSpan limit)
+    {
         var begun = time.GetTimestamp();
         try
         {
             while (time.GetElapsedTime(begun) is var elapsed && elapsed < limit)
             {
-                if (!await mailbox.Ask(node => node.Phases.Any()).WaitAsync(limit - elapsed, time).ConfigureAwait(false)) return moves.Unfinished;
+                if (!await Ask(node => node.Phases.Any()).WaitAsync(limit - elapsed, time).ConfigureAwait(false)) return [];
                 await Task.Delay(10, CancellationToken.None).ConfigureAwait(false);
             }
         }
@@ -102,69 +119,30 @@ internal sealed class NodeLoop : IShardOwner
             // The loop is blocked or has failed, so it releases no more shards.
         }
 
-        return [.. moves.Unfinished, .. await DescribeHeldAsync().ConfigureAwait(false)];
+        return await DescribeHeldAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Abandons all shards immediately. Other nodes control them, so the store would reject any further checkpoint from this node.</summary>
-    public async Task LoseAllAsync(TimeSpan limit)
-    {
-        try
-        {
-            var all = await mailbox.Ask(node => node.Phases.Select(slot => slot.Shard).ToList()).WaitAsync(limit, time).ConfigureAwait(false);
-            mailbox.Post(new StopRequested());
-            mailbox.Post(new ShardsLost(all));
-        }
-        catch (Exception ended) when (ended is TimeoutException or OperationCanceledException)
-        {
-            // Anything that the loop still does is fenced.
-        }
-    }
+    /// <summary>Makes the loop end after its current iteration.</summary>
+    public void End() => isEnding = true;
+
+    private Task<T> Ask<T>(Func<NodeCore, T> query) => LoopQuery<NodeCore>.Post(mailbox, query);
 
     private async Task<IReadOnlyList<string>> DescribeHeldAsync()
     {
         const string Next = "processing resumes from the last checkpoint on the next owner";
         try
         {
-            return await mailbox.Ask(node => node.Phases.Select(slot => (IReadOnlyList<string>)(node.Find(slot.Shard) is { } shard
-                ? [$"shard {slot.Shard} was not released ({shard.Calls.RunningCount} calls running, {shard.Outputs.Outbox.Count} outputs pending); {Next}"]
-                : [$"shard {slot.Shard} was not released because its takeover was still in progress"])).SelectMany(line => line).ToList())
+            return await Ask(node => node.Phases.Select(slot => node.Find(slot.Shard) is { } shard
+                ? $"shard {slot.Shard} was not released ({shard.Calls.RunningCount} calls running, {shard.Outputs.Outbox.Count} outputs pending); {Next}"
+                : $"shard {slot.Shard} was not released because its takeover was still in progress").ToList())
                 .WaitAsync(TimeSpan.FromSeconds(1), time).ConfigureAwait(false);
         }
         catch (Exception ended) when (ended is TimeoutException or OperationCanceledException)
         {
-            return [$"the shards were not released because the shard loop is not responding; {Next}"];
+            var shards = router.ExecutorCount == 1 ? "the shards" : $"the shards of executor {number}";
+            return [$"{shards} were not released because the shard loop is not responding; {Next}"];
         }
     }
-
-    public void End()
-    {
-        isEnding = true;
-        outputs.Dispose();
-        mailbox.Close();
-    }
-
-    void IShardOwner.Assigned(ShardId shard)
-    {
-        moves.Assigned([shard]);
-        mailbox.Post(new ShardsAssigned([shard]));
-    }
-
-    Task IShardOwner.ReleaseAsync(ShardId shard)
-    {
-        moves.Revoked([shard]);
-        TaskCompletionSource? release;
-        lock (releases)
-        {
-            if (!releases.TryGetValue(shard, out release))
-                releases.Add(shard, release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-        }
-
-        return mailbox.Queue.Post(new ShardsRevoked([shard])) ? release.Task : Task.CompletedTask;
-    }
-
-    void IShardOwner.Deliver(ShardMessage message) => mailbox.Post(new MessageArrived(message));
-
-    void IShardOwner.Lost(ShardId shard) => mailbox.Post(new ShardsLost([shard]));
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -179,13 +157,15 @@ internal sealed class NodeLoop : IShardOwner
                 Volatile.Write(ref turns, turns + 1);
                 var wait = core.NextDueMs is { } due ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
                 var forAnswers = answersFirst.WaitFor(wait, NowMs);
-                batch = forAnswers is { } within ? mailbox.Queue.TakeControl(within) : mailbox.Queue.Take(wait, answersFirst.DataBytes);
+                batch = forAnswers is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, answersFirst.DataBytes);
+                var woken = Stopwatch.GetTimestamp();
                 if (refusal is { } refused) throw refused;
                 foreach (var (item, bytes) in batch)
                 {
                     if (item is NodeMessage message) core.Handle(message, NowMs, effects);
                     else ((LoopQuery<NodeCore>)item).Execute(core);
-                    mailbox.Queue.Done(bytes);
+                    if (item is ShardsAssigned assigned) router.AssignmentsHandled(assigned.Shards);
+                    mailbox.Done(bytes);
                     Volatile.Write(ref turns, turns + 1);
                     // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
                     // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
@@ -195,6 +175,7 @@ internal sealed class NodeLoop : IShardOwner
                 if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);
                 answersFirst.TurnEnded(forAnswers is not null, batch.Count == 0, core.PendingCalls, NowMs);
                 Settle(mayCommit: !answersFirst.IsInBurst);
+                Volatile.Write(ref busyTicks, busyTicks + Stopwatch.GetTimestamp() - woken);
             }
 
             finished.TrySetResult();
@@ -206,14 +187,14 @@ internal sealed class NodeLoop : IShardOwner
         }
         catch (Exception failure)
         {
-            if (failure is not RecordFailedException && core.CurrentRecord is { } record) failure = new RecordFailedException(record, failure);
+            failure = core.Attribute(failure);
             observer.LoopFailed(failure);
             finished.TrySetException(failure);
         }
         finally
         {
-            LoopQuery<NodeCore>.CancelAll(batch, mailbox.Queue);
-            mailbox.CancelCommands();
+            LoopQuery<NodeCore>.CancelAll(batch, mailbox);
+            router.CancelCommands(number);
             // These shards will never be released. A revocation need not wait for its timeout, because the next owner fences this node.
             lock (releases)
             {
@@ -241,7 +222,7 @@ internal sealed class NodeLoop : IShardOwner
             hasBegun |= effect is AnnounceShard;
         }
 
-        if (hasBegun && !core.Phases.Any(slot => slot.Phase == ShardPhase.TakingOver)) sources?.TakenOver();
+        if (hasBegun && router.AreAllRunning) sources?.TakenOver();
         effects.Clear();
         Dispatch();
     }
@@ -272,22 +253,23 @@ internal sealed class NodeLoop : IShardOwner
             case ShardLoad load: _ = LoadAsync(load); break;
             case AnnounceShard begins:
                 moves.Begins(begins.Shard);
-                mailbox.ShardStarted(begins.Shard);
+                router.ShardStarted(begins.Shard);
                 break;
-            // A message to a local shard bypasses the cluster.
-            case SendMessage send when mailbox.Runs(new ShardId(send.Message.To)): mailbox.Post(new MessageArrived(send.Message)); break;
+            // A message to a shard of any executor of this node bypasses the cluster.
+            case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); break;
             case SendMessage send: cluster.Send(send.Message); break;
             case ReadSource read: sources!.Read(read); break;
             case PauseSource pause: sources!.Pause(pause); break;
             case StopSource stop: sources!.Stop(stop); break;
             case AbandonShard abandon:
-                mailbox.ShardStopped(abandon.Shard);
+                router.ShardStopped(abandon.Shard);
                 Dispatch();
                 pool!.Cancel(abandon.Shard, abandon.Epoch);
                 outputs.Abandon(abandon.Shard, abandon.Epoch);
                 break;
             case ReleaseShard release: Release(release); break;
-            case StationCommandEnded ended: mailbox.CompleteCommand(ended.Number, ended.Outcome); break;
+            case StationCommandEnded ended: router.CompleteCommand(ended.Number, ended.Outcome); break;
+            case IsolationEffect coordinated: isolation.Execute(number, coordinated); break;
             case ReadConfiguration: configurations.Refresh(); break;
             case ShardFenced fenced: moves.Fenced(fenced); break;
             case Warn warn: observer.Warn(warn.Text); break;
@@ -376,5 +358,8 @@ internal sealed class NodeLoop : IShardOwner
         {
             if (releases.Remove(release.Shard, out var waiting)) waiting.TrySetResult();
         }
+
+        // The core keeps a shard that was assigned again during its release, or that restarts with a new configuration.
+        if (!core.Phases.Any(slot => slot.Shard == release.Shard)) router.ShardVacated(release.Shard, number);
     }
 }

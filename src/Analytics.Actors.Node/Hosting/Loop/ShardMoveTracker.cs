@@ -7,7 +7,7 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
 /// Tracks shard takeovers and releases and measures their duration. Assignments and revocations are recorded on the cluster's threads, and everything
-/// else on the shard thread.
+/// else on the executors' threads.
 /// </summary>
 internal sealed class ShardMoveTracker(NodeObserver observer, TimeProvider time)
 {

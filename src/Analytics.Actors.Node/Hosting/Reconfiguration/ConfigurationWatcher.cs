@@ -13,7 +13,7 @@ namespace Analytics.Actors.Node.Hosting.Reconfiguration;
 /// Looks for new versions of the configuration, every two seconds and when a shard has met one, and hands them to the shards.
 /// </summary>
 internal sealed class ConfigurationWatcher(
-    ShardSettings first, ConfigurationVersions versions, ICheckpointStore store, LoopMailbox shards, SettingsUpdater updater, NodeObserver observer)
+    ShardSettings first, ConfigurationVersions versions, ICheckpointStore store, ShardRouter shards, SettingsUpdater updater, NodeObserver observer)
     : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -54,7 +54,8 @@ internal sealed class ConfigurationWatcher(
                 var isDone = RunningVersion == current.ConfigurationVersion;
                 await wake.WaitAsync(isDone ? TimerAlignment.Until(Interval) : TakingOver, stopping.Token).ConfigureAwait(false);
                 await PollAsync().ConfigureAwait(false);
-                Interlocked.Exchange(ref runs, await shards.Ask(core => core.ConfigurationVersion).WaitAsync(stopping.Token).ConfigureAwait(false));
+                var inUse = await shards.AskAll(core => core.ConfigurationVersion).WaitAsync(stopping.Token).ConfigureAwait(false);
+                Interlocked.Exchange(ref runs, inUse.Min());
             }
             catch (OperationCanceledException)
             {

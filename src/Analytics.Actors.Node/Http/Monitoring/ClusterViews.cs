@@ -3,6 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
@@ -10,7 +11,7 @@ namespace Analytics.Actors.Node.Http.Monitoring;
 /// <summary>Builds the JSON responses about the cluster, shard ownership and deduplication offsets.</summary>
 internal static class ClusterViews
 {
-    public static JsonObject Cluster(IClusterAccess node, IReadOnlyList<(ShardId Shard, ShardPhase Phase)> phases) => new()
+    public static JsonObject Cluster(IClusterAccess node, IReadOnlyList<ShardStatus> phases) => new()
     {
         ["group"] = node.Options.Group,
         ["kafka"] = node.Options.Kafka.BootstrapServers,
@@ -68,14 +69,15 @@ internal static class ClusterViews
         return ClusterMerge.Order(lines, "shard", "epoch");
     }
 
-    /// <param name="lags">Records that wait in the logs of each shard.</param>
-    public static JsonArray Shards(NodeCore core, IReadOnlyDictionary<ShardId, long> lags)
+    /// <summary>Describes the shards of one executor. Runs on that executor's thread.</summary>
+    /// <param name="lags">The number of unread records of each shard.</param>
+    public static List<(ShardId Shard, JsonNode Json)> Shards(NodeCore core, IReadOnlyDictionary<ShardId, long> lags)
     {
-        var shards = new JsonArray();
+        List<(ShardId, JsonNode)> shards = [];
         foreach (var (id, phase) in core.Phases)
         {
             var shard = core.Find(id);
-            shards.Add(new JsonObject
+            shards.Add((id, new JsonObject
             {
                 ["shard"] = id.Value,
                 ["phase"] = NodeHealth.Name(phase),
@@ -93,13 +95,18 @@ internal static class ClusterViews
                 ["missing_records"] = shard?.MissingRecords,
                 ["repeated_parts"] = shard?.DuplicateEvents,
                 ["late_answers"] = shard?.Batches.LateOutcomes,
-            });
+            }));
         }
 
         return shards;
     }
 
-    public static JsonArray DedupOffsets(NodeCore core, int limit) => new(
+    /// <summary>Merges the executors' lines in shard order.</summary>
+    public static JsonArray DedupOffsets(IEnumerable<List<JsonNode>> executors, int limit) =>
+        new([.. executors.SelectMany(lines => lines).OrderBy(line => (int)line["shard"]!).Take(limit)]);
+
+    /// <summary>Describes the deduplication offsets of one executor. Runs on that executor's thread.</summary>
+    public static List<JsonNode> DedupOffsetLines(NodeCore core, int limit) =>
     [
         .. core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog).OrderBy(mark => mark.Source)
             .Select(mark => (JsonNode)new JsonObject
@@ -112,5 +119,5 @@ internal static class ClusterViews
             ["applied_count"] = mark.Mark.AppliedCount,
             ["applied_hash"] = mark.Mark.AppliedHash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture),
         })).Take(limit),
-    ]);
+    ];
 }

@@ -7,8 +7,8 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Http.Monitoring;
 
 /// <summary>
-/// Samples the metrics that are not updated by events: sizes, lag, ownership and the shards' own counters. It runs on each scrape and queries the
-/// loop one shard at a time, so that records are processed in between. A metric that cannot be sampled in time keeps its last value.
+/// Samples the metrics that are not updated by events: sizes, lag, ownership and the shards' own counters. It runs on each scrape and queries
+/// one shard at a time, so that records are processed in between. A metric that cannot be sampled in time keeps its last value.
 /// </summary>
 internal sealed class MetricsSampler(IShardAccess node) : IDisposable
 {
@@ -43,11 +43,10 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
 
     public void Dispose() => sampling.Dispose();
 
-    private async Task SampleShardsAsync(LoopMailbox shards, CancellationToken ending)
+    private async Task SampleShardsAsync(ShardRouter shards, CancellationToken ending)
     {
-        var (counts, running) = await shards.Ask(core => (
-            core.AppliedByTopic(),
-            core.Running.Select(shard => (shard.Id, shard.Epoch)).ToList())).WaitAsync(ending).ConfigureAwait(false);
+        var counts = await shards.AppliedByTopicAsync().WaitAsync(ending).ConfigureAwait(false);
+        var running = await shards.SelectAsync(shard => (shard.Id, shard.Epoch)).WaitAsync(ending).ConfigureAwait(false);
         foreach (var (topic, count) in counts)
         {
             metrics.RecordsApplied(topic, count - applied.GetValueOrDefault(topic));
@@ -62,7 +61,7 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
         foreach (var (id, epoch) in running)
         {
             metrics.ShardOwned(id, epoch);
-            var (stations, bytes) = await shards.Ask(core => core.Find(id) is { } shard
+            var (stations, bytes) = await shards.AskShard(id, shard => shard is not null
                 ? ((int)shard.StationCount, shard.Stations.Values.SelectMany(station => station.Windows.Values).Concat(shard.Globals.Values)
                     .GroupBy(window => window.Topic.Name)
                     .ToDictionary(topic => topic.Key, topic => topic.Sum(window => window.SizeBytes), StringComparer.Ordinal))

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -7,6 +6,7 @@ using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
@@ -29,8 +29,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>A snapshot of the shard loop's state for the health report.</summary>
-    private sealed record LoopView(IReadOnlyList<(ShardId Shard, ShardPhase Phase, Epoch? Epoch)> Shards, int Stations, long LastLetterMs);
+    /// <summary>A snapshot of the executors' state for the health report.</summary>
+    private sealed record LoopView(IReadOnlyList<ShardStatus> Shards, int Stations, long LastLetterMs);
 
     private const string Failing = "failing";
 
@@ -215,14 +215,17 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             return (nothing, "failed");
         }
 
-        if (shards.Shards is not { } mailbox) return (nothing, "starting");
+        if (shards.Shards is not { } router) return (nothing, "starting");
         var limit = node.QueryTimeout(QueryTimeout);
         try
         {
-            var view = await mailbox.Ask(core => new LoopView(
-                core.Phases.Select(slot => (slot.Shard, slot.Phase, core.Find(slot.Shard)?.Epoch)).ToList(),
-                (int)core.Running.Sum(shard => shard.StationCount),
-                core.Running.Select(shard => shard.Outputs.DeadLetters.LastTimeMs).DefaultIfEmpty().Max())).WaitAsync(limit).ConfigureAwait(false);
+            var phases = router.PhasesAsync();
+            var running = router.SelectAsync(shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs));
+            await Task.WhenAll(phases, running).WaitAsync(limit).ConfigureAwait(false);
+            var counts = await running.ConfigureAwait(false);
+            var view = new LoopView(
+                await phases.ConfigureAwait(false), (int)counts.Sum(shard => shard.StationCount),
+                counts.Select(shard => shard.LastTimeMs).DefaultIfEmpty().Max());
             return (view, "running");
         }
         catch (TimeoutException)
@@ -298,7 +301,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         return text;
     }
 
-    private static IEnumerable<string> IdleShards(IEnumerable<(ShardId Shard, ShardPhase Phase, Epoch? Epoch)> slots) =>
+    private static IEnumerable<string> IdleShards(IEnumerable<ShardStatus> slots) =>
         slots.Where(slot => slot.Phase != ShardPhase.Running)
         .GroupBy(slot => slot.Phase)
         .Select(group => group.Count() == 1

@@ -73,6 +73,8 @@ internal static class OverviewApi
             ["shards"] = new JsonArray(
                 [.. health["nodes"]![0]!["shards"]!.AsArray().Where(shard => (string?)shard!["phase"] == "running")
                     .Select(shard => shard!["shard"]!.DeepClone())]),
+            ["executors"] = new JsonArray([.. node.Observer.Metrics.Executors.Loads().Select(load =>
+                (JsonNode)new JsonObject { ["shards"] = load.Shards, ["busy_seconds"] = Math.Round(load.Busy.TotalSeconds, 3) })]),
             ["stations"] = health["station_count"]!.DeepClone(),
             ["source_lag"] = sources,
             ["shard_lag"] = shards,

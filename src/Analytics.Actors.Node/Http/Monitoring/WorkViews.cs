@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Peers;
@@ -9,6 +10,9 @@ using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
+
+/// <summary>A line of the batch list, with the keys by which the lines of several executors are merged.</summary>
+internal sealed record BatchLine((int Section, long Time) Rank, string BatchId, int Shard, JsonNode Json);
 
 /// <summary>Builds the JSON responses about batches, modules, counters and problems.</summary>
 internal static class WorkViews
@@ -19,14 +23,21 @@ internal static class WorkViews
     /// Returns the pending handler calls and the open batches, each oldest first. Then come the batches that have outcomes but no manifest yet, and
     /// the finished batches that are retained for late outcomes, newest first.
     /// </summary>
-    public static JsonArray Batches(NodeCore core, int limit) => new([.. HandlerCalls(core).Concat(BatchLines(core)).Take(limit)]);
+    public static JsonArray Batches(IEnumerable<List<BatchLine>> executors, int limit) =>
+        new([.. First(executors.SelectMany(lines => lines), limit).Select(line => line.Json)]);
 
-    private static IEnumerable<JsonNode> HandlerCalls(NodeCore core) =>
+    /// <summary>Returns the first lines of one executor for <see cref="Batches"/>. Runs on that executor's thread.</summary>
+    public static List<BatchLine> BatchLines(NodeCore core, int limit) => [.. HandlerCalls(core).Concat(BatchesOf(core)).Take(limit)];
+
+    private static IEnumerable<BatchLine> First(IEnumerable<BatchLine> lines, int limit) =>
+        lines.OrderBy(line => line.Rank).ThenBy(line => line.BatchId, StringComparer.Ordinal).ThenBy(line => line.Shard).Take(limit);
+
+    private static IEnumerable<BatchLine> HandlerCalls(NodeCore core) =>
         from shard in core.Running
         from queue in shard.Handlers.Queues
         from call in queue.Calls
         orderby call.State.CreatedMs
-        select (JsonNode)new JsonObject
+        select new BatchLine((0, call.State.CreatedMs), "", shard.Id.Value, new JsonObject
         {
             ["batch_id"] = call.BatchId,
             ["module"] = queue.Name,
@@ -41,14 +52,14 @@ internal static class WorkViews
             ["revision"] = call.State.Revision,
             ["waits_for"] = new JsonArray(),
             ["handler"] = queue.StateOf(call),
-        };
+        });
 
-    private static IEnumerable<JsonNode> BatchLines(NodeCore core) =>
-        core.Running.SelectMany(shard => shard.Batches.Batches.Values.Select(batch => (Shard: shard, Batch: batch)))
-            .OrderBy(found => found.Batch.IsOpen ? found.Batch.OpenedMs : long.MaxValue).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal)
-            .Concat(core.Running.SelectMany(shard => shard.Batches.Finished.Values.Select(batch => (Shard: shard, Batch: batch)))
-                .OrderByDescending(found => found.Batch.EndedMs).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal))
-            .Select(found => (JsonNode)new JsonObject
+    private static IEnumerable<BatchLine> BatchesOf(NodeCore core) =>
+        core.Running.SelectMany(shard => shard.Batches.Batches.Values
+            .Select(batch => (Shard: shard, Batch: batch, Rank: (1, batch.IsOpen ? batch.OpenedMs : long.MaxValue)))
+            .Concat(shard.Batches.Finished.Values.Select(batch => (Shard: shard, Batch: batch, Rank: (2, -batch.EndedMs)))))
+            .OrderBy(found => found.Rank).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal)
+            .Select(found => new BatchLine(found.Rank, found.Batch.Key.BatchId, found.Shard.Id.Value, new JsonObject
             {
                 ["batch_id"] = found.Batch.Key.BatchId,
                 ["module"] = found.Batch.Key.Module,
@@ -62,17 +73,12 @@ internal static class WorkViews
                 ["retained_until"] = found.Batch is { IsFinished: true, HasAllOutcomes: true } ? found.Batch.RetainedUntilMs : null,
                 ["revision"] = found.Batch.Revision,
                 ["waits_for"] = new JsonArray([.. found.Batch.Expected.Where(member => member.IsAwaited).Take(10).Select(member => (JsonNode)member.Station)]),
-            });
+            }));
 
-    /// <summary>Counts the open batches by module, and the pending calls by handler. Runs on the loop's thread.</summary>
-    public static Dictionary<string, int> OpenBatches(NodeCore core) =>
-        core.Running.SelectMany(shard => shard.Batches.Batches.Keys).Select(key => key.Module)
-            .Concat(core.Running.SelectMany(shard => shard.Handlers.Queues).SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
-            .CountBy(name => name).ToDictionary(StringComparer.Ordinal);
-
-    /// <summary>Returns the forecast scores of each shard, by module. Runs on the loop's thread.</summary>
-    public static ILookup<string, VersionScores> Scores(NodeCore core) =>
-        core.Running.SelectMany(shard => shard.Scores.Modules).ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal);
+    /// <summary>Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.</summary>
+    public static IEnumerable<KeyValuePair<string, int>> OpenBatches(Shard shard) =>
+        shard.Batches.Batches.Keys.Select(key => key.Module).Concat(shard.Handlers.Queues.SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
+            .CountBy(name => name);
 
     public static JsonArray Modules(IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores)
     {

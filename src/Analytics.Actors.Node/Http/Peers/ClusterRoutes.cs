@@ -50,7 +50,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
     /// </summary>
     public async Task<IResult> AtOwnerAsync(HttpRequest request, ShardId shard, Func<Task<IResult>> own)
     {
-        if (IsForNode(request) || await NodeApi.AskAsync(node, core => core.Find(shard) is not null).ConfigureAwait(false))
+        if (IsForNode(request) || await NodeApi.RunsAsync(node, shard).ConfigureAwait(false))
             return await own().ConfigureAwait(false);
         var owner = (await NodeApi.QueryAsync(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false)).Name;
         if (owner == node.Options.NodeId || owner.Length == 0) return await own().ConfigureAwait(false);

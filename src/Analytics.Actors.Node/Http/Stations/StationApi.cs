@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Diagnostics;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Administration;
 using Microsoft.AspNetCore.Http;
 
@@ -63,7 +64,7 @@ internal static class StationApi
         var wanted = all.OrderBy(line => line.Id, StringComparer.Ordinal).Take(filter.Limit + 1).ToList();
         return new JsonObject
         {
-            ["station_count"] = await NodeApi.AskAsync(node, core => core.Running.Sum(shard => shard.StationCount)),
+            ["station_count"] = await NodeApi.CountStationsAsync(node),
             ["stations"] = await WriteAsync(node, wanted.Take(filter.Limit)),
             ["next"] = wanted.Count > filter.Limit ? wanted[filter.Limit - 1].Id : null,
         };
@@ -106,7 +107,8 @@ internal static class StationApi
 
     /// <summary>The same, not yet written down.</summary>
     public static async Task<CapturedStation?> CaptureAsync(IShardAccess node, string id) =>
-        await NodeApi.AskAsync(node, core => StationViews.Capture(core, id)) ?? await NodeApi.QueryAsync(node, () => StoredAsync(node, id));
+        await NodeApi.AskShardAsync(node, node.Options.ShardOf(id), shard => StationViews.Capture(shard, id))
+        ?? await NodeApi.QueryAsync(node, () => StoredAsync(node, id));
 
     /// <summary>Returns the new stations whose id looks the same as another station's id and may be misspelled.</summary>
     public static async Task<IReadOnlyList<NewStation>> LookalikesAsync(IShardAccess node)
@@ -162,7 +164,7 @@ internal static class StationApi
     public static string Name(StationCommand order) => order.ToString().ToLowerInvariant();
 
     private static async Task<IReadOnlyList<ShardId>> ShardsAsync(IShardAccess node, Filter filter) =>
-        await NodeApi.AskAsync(node, core => core.Running.Select(shard => shard.Id).Where(shard => filter.Shard is not { } one || one == shard.Value).ToList());
+        [.. (await NodeApi.AskAsync(node, shards => shards.SelectAsync(shard => shard.Id))).Where(shard => (filter.Shard ?? shard.Value) == shard.Value)];
 
     // A station whose records were all rejected has no windows. The caller drops the lines of stations that have some.
     private static async Task<List<StationLine>> RejectedOnlyAsync(IShardAccess node, IReadOnlyList<ShardId> shards, Filter filter)
@@ -184,13 +186,13 @@ internal static class StationApi
 
     // Shard by shard, so that records pass between.
     private static Task<List<StationLine>> InMemoryAsync(IShardAccess node, ShardId shard, Filter filter, int most) =>
-        NodeApi.AskAsync(node, core => StationViews.Lines(core, shard, filter.Takes, most));
+        NodeApi.AskShardAsync(node, shard, running => StationViews.Lines(running, filter.Takes, most));
 
     // Reads the passivated stations in id order until the callback returns false.
     private static async Task ScanAsync(IShardAccess node, ShardId shard, Filter filter, IEnumerable<string> inMemory, Func<StationLine, bool> take)
     {
-        var areAllInMemory = await NodeApi.AskAsync(
-            node, core => core.Find(shard) is not { } found || found.StationCount <= found.Stations.Values.Count(station => station.IsCounted));
+        var areAllInMemory = await NodeApi.AskShardAsync(
+            node, shard, found => found is null || found.StationCount <= found.Stations.Values.Count(station => station.IsCounted));
         if (areAllInMemory) return;
         var known = inMemory.ToHashSet(StringComparer.Ordinal);
         await ReadStoredAsync(node, shard, filter, line => !(line.Topics > 0 && filter.Takes(line.Id) && !known.Contains(line.Id)) || take(line));
@@ -245,7 +247,7 @@ internal static class StationApi
     private static async Task<CapturedStation?> StoredAsync(IShardAccess node, string id)
     {
         var shard = node.Options.ShardOf(id);
-        var surroundings = await node.Shards!.Ask(core => StationViews.ShardContext(core, id, shard));
+        var surroundings = await node.Shards!.AskShard(shard, running => StationViews.ShardContext(running, id));
         return surroundings is null ? null : StationViews.Restore(node, surroundings, await node.Stored.StationAsync(shard, id));
     }
 

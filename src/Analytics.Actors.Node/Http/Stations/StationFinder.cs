@@ -27,7 +27,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     {
         var shard = node.Options.ShardOf(id);
         if (await StationApi.FindAsync(node, id, module).ConfigureAwait(false) is { } found) return (found, "");
-        if (isForNode || await NodeApi.AskAsync(node, core => core.Find(shard) is not null).ConfigureAwait(false)) return (null, "");
+        if (isForNode || await NodeApi.RunsAsync(node, shard).ConfigureAwait(false)) return (null, "");
 
         var (owner, answer, silent) = await AskOwnerAsync(shard, $"{Path}?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(module)}", cancellation)
             .ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     private async Task<(JsonObject Shown, string Silent)> ExplainAsync(string id, string path, CancellationToken cancellation)
     {
         var shard = node.Options.ShardOf(id);
-        if (await NodeApi.AskAsync(node, core => core.Find(shard) is not null).ConfigureAwait(false))
+        if (await NodeApi.RunsAsync(node, shard).ConfigureAwait(false))
             return (await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false), "");
         var (owner, answer, silent) = await AskOwnerAsync(shard, path, cancellation).ConfigureAwait(false);
         if (answer is not null) return (answer, "");
@@ -94,14 +94,14 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     {
         var shard = node.Options.ShardOf(id);
         var captured = elsewhere ?? await StationApi.CaptureAsync(node, id)
-            ?? await NodeApi.AskAsync(node, core => StationViews.ShardContext(core, id, shard)) ?? CapturedStation.Unknown(id, shard, default);
+            ?? await NodeApi.AskShardAsync(node, shard, running => StationViews.ShardContext(running, id)) ?? CapturedStation.Unknown(id, shard, default);
         var lags = await NodeApi.QueryAsync(node, node.Progress.LagsAsync);
         var letters = await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation));
         var idle = elsewhere is null
             ? node.Pipeline.Modules.Values.Select(module => (module.Name, Problem: WorkViews.Problem(modules, module)))
                 .Where(module => module.Problem is not null).ToDictionary(module => module.Name, module => module.Problem!, StringComparer.Ordinal)
             : [];
-        var count = await NodeApi.AskAsync(node, core => core.Running.Sum(shard => shard.StationCount));
+        var count = await NodeApi.CountStationsAsync(node);
         var appeared = node.Observer.NewStations.RecentIfFew(count).FirstOrDefault(station => station.Id == id);
         var near = appeared is not null || (captured.Windows.Count == 0 && letters.Count == 0) ? await StationApi.SimilarAsync(node, id) : null;
         var twins = await StationApi.LookalikesAsync(node);

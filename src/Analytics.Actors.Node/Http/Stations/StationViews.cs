@@ -5,7 +5,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Shards;
@@ -105,11 +104,11 @@ internal static class StationViews
         })]);
 
     /// <summary>So many of those in memory that are wanted, in order of their ids. There may be a hundred thousand, and records wait meanwhile.</summary>
-    public static List<StationLine> Lines(NodeCore core, ShardId shard, Func<string, bool> isWanted, int most) => core.Find(shard) is { } found
-        ? found.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
+    public static List<StationLine> Lines(Shard? shard, Func<string, bool> isWanted, int most) => shard is not null
+        ? shard.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
             .OrderBy(station => station.Id, StringComparer.Ordinal).Take(most)
             .Select(station => new StationLine(
-                station.Id, shard.Value, station.Windows.Count(window => window.Value is { IsEmpty: false } and not DeviceWindow), station.NewestTimeMs,
+                station.Id, shard.Id.Value, station.Windows.Count(window => window.Value is { IsEmpty: false } and not DeviceWindow), station.NewestTimeMs,
                 station.TriggerCount, station.IsPaused, true)).ToList()
         : [];
 
@@ -138,12 +137,10 @@ internal static class StationViews
         return shown;
     }
 
-    /// <summary>On the loop's thread.</summary>
-    public static CapturedStation? Capture(NodeCore core, string id)
+    /// <summary>Captures a station that is in memory. Runs on the thread of the shard's executor.</summary>
+    public static CapturedStation? Capture(Shard? shard, string id)
     {
-        var shard = core.Running.FirstOrDefault(candidate => candidate.Stations.TryGetValue(id, out var here) && !here.IsEmpty);
-        if (shard is null) return null;
-        var station = shard.Stations[id];
+        if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
         var idleSinceMs = station.Context.Progress.ReadableSinceMs;
         return new CapturedStation(
             id, shard.Id, shard.Epoch, true, station.IsPaused, station.OpenCalls, shard.Outputs.Recent.Of(id, OutcomesShown),
@@ -158,9 +155,9 @@ internal static class StationViews
         };
     }
 
-    /// <summary>Captures what only the shard knows about a passivated station. Runs on the loop's thread.</summary>
-    public static CapturedStation? ShardContext(NodeCore core, string id, ShardId shard) => core.Find(shard) is { } found
-        ? new CapturedStation(id, shard, found.Epoch, false, false, [], found.Outputs.Recent.Of(id, OutcomesShown), [], Globals(found))
+    /// <summary>Captures what only the shard knows about a passivated station. Runs on the thread of the shard's executor.</summary>
+    public static CapturedStation? ShardContext(Shard? shard, string id) => shard is not null
+        ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.Outputs.Recent.Of(id, OutcomesShown), [], Globals(shard))
         : null;
 
     /// <summary>A station that is not in memory, as the store has it; null where there is none.</summary>

@@ -86,6 +86,8 @@ internal static class NodeCommand
             if (end.IsFailure) return CommandRoot.Failed;
         }
 
+        if (node.FailureMessage is { } cause)
+            await error.WriteLineAsync($"The node stopped after a failure. {node.RecordFailure ?? cause}").ConfigureAwait(false);
         return node.Context.Observer.Failure is null && !node.Failure.IsFaulted ? CommandRoot.Done : CommandRoot.Failed;
     }
 }
