@@ -22,6 +22,9 @@ TRX = {"": "http://microsoft.com/schemas/VisualStudio/TeamTest/2010"}
 # A test that takes this long belongs in the category Slow.
 SLOW_SECONDS = 10
 
+# CI keeps only the end of the output, so the summary repeats the start of each failure's message.
+MESSAGE_LINES = 8
+
 FULL = "analyzers, linters, deployment files, packaging, systemd, network namespaces, real Kafka, longer fault tests (./test.sh --full)"
 PERFORMANCE = "tests that assert a time or a rate (./test.sh --performance)"
 NOT_RUN = {
@@ -36,6 +39,7 @@ NOT_RUN = {
 class Summary:
     passed: int = 0
     failed: list[str] = field(default_factory=list)
+    messages: dict[str, list[str]] = field(default_factory=dict)
     skipped_by_reason: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
     test_seconds: list[tuple[float, str]] = field(default_factory=list)
     step_seconds: list[tuple[int, str]] = field(default_factory=list)
@@ -60,6 +64,7 @@ class Summary:
             self.skipped_by_reason[reason].append(name)
         if exit_code != 0:
             self.failed.append(f"{title}: exit code {exit_code}")
+            self.messages[self.failed[-1]] = log_excerpt(lines)
         elif not skips or any(line.startswith("ok ") for line in lines):
             self.passed += 1
 
@@ -78,9 +83,30 @@ class Summary:
                 self.passed += 1
             else:
                 self.failed.append(name)
+                self.messages[name] = error_excerpt(test)
         # A crash of the test host leaves a result file in which no test has failed.
         if not tests or (exit_code != 0 and len(self.failed) == failed_before):
             self.failed.append(f"{title}: exit code {exit_code} after {len(tests)} tests")
+            log = trx.with_suffix(".log")
+            if log.exists():
+                self.messages[self.failed[-1]] = log_excerpt(log.read_text(encoding="utf-8", errors="replace").splitlines())
+
+    def failure_lines(self) -> list[str]:
+        return [line for name in self.failed for line in (name, *(f"    {detail}" for detail in self.messages.get(name, [])))]
+
+
+def error_excerpt(test: ElementTree.Element) -> list[str]:
+    """Returns the first lines of a failed test's message, and the innermost stack frame in a test project without its folders."""
+    message = [line.rstrip() for line in test.findtext("Output/ErrorInfo/Message", "", TRX).splitlines() if line.strip()]
+    frames = [frame for frame in test.findtext("Output/ErrorInfo/StackTrace", "", TRX).splitlines() if "/tests/" in frame]
+    return message[:MESSAGE_LINES] + [f"at {frame.rpartition('/')[2]}" for frame in frames[:1]]
+
+
+def log_excerpt(lines: list[str]) -> list[str]:
+    """Returns the lines from the first failed check on, or else the last lines."""
+    lines = [line.rstrip() for line in lines if line.strip()]
+    first = next((number for number, line in enumerate(lines) if line.startswith("FAILED")), max(0, len(lines) - MESSAGE_LINES))
+    return lines[first:first + MESSAGE_LINES]
 
 
 def duration(seconds: float) -> str:
@@ -108,7 +134,7 @@ def main(results: Path, tier: str, total_seconds: int) -> int:
         print_section(f'Add [Trait("Category", "Slow")] to these tests if they always take {SLOW_SECONDS} s or more', slow)
     steps = [*summary.step_seconds, (total_seconds, "total")]
     print_section("Steps (some run side by side)", [f"{duration(seconds)} {title}" for seconds, title in steps])
-    print_section("Failed", summary.failed)
+    print_section("Failed", summary.failure_lines())
     for reason, names in summary.skipped_by_reason.items():
         print_section(f"Skipped ({reason})", sorted(names))
     print_section("Not part of this run", NOT_RUN[tier])
