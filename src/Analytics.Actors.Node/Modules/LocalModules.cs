@@ -36,6 +36,15 @@ internal sealed class LocalModules : IAsyncDisposable
         return new LocalModules(loader, logging, modules);
     }
 
+    /// <summary>Waits until a module's code has loaded, and returns null. Otherwise it returns the reason, which includes a load that takes too long.</summary>
+    public static Task<string?> LoadFailureAsync(IModule module, CancellationToken cancellation) => module switch
+    {
+        MissingModule missing => Task.FromResult<string?>(missing.Reason),
+        // The worker group ends a process that does not load in time, and retries only a few times after a crash, so this wait needs no timeout.
+        PythonModule python => python.Workers.LoadAsync().WaitAsync(cancellation),
+        _ => Task.FromResult<string?>(null),
+    };
+
     public async ValueTask DisposeAsync()
     {
         await loader.DisposeAsync().ConfigureAwait(false);

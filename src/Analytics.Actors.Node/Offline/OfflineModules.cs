@@ -11,10 +11,11 @@ internal static class OfflineModules
     /// <summary>
     /// Returns the pipeline in which only these modules and the enabled modules whose results they read are enabled, without needless batch handlers.
     /// </summary>
-    public static PipelineConfiguration Only(PipelineConfiguration pipeline, IReadOnlyCollection<string> modules)
+    /// <param name="withDependencies">False if the inputs are already complete, so that no other module has to run.</param>
+    public static PipelineConfiguration Only(PipelineConfiguration pipeline, IReadOnlyCollection<string> modules, bool withDependencies = true)
     {
         var needed = modules.ToHashSet(StringComparer.Ordinal);
-        for (var open = new Stack<string>(needed); open.TryPop(out var name);)
+        for (var open = new Stack<string>(needed); withDependencies && open.TryPop(out var name);)
         {
             foreach (var topic in pipeline.Modules[name].Topics)
                 if (pipeline.Topics[topic].OutputOf is { } source && pipeline.Modules[source].Enabled && needed.Add(source)) open.Push(source);
@@ -29,7 +30,7 @@ internal static class OfflineModules
     /// Removes the batch handlers, which may have side effects. A dependency keeps its handler if its uploads are read back as inputs of other modules.
     /// </summary>
     /// <param name="wanted">The modules whose results the command needs.</param>
-    public static PipelineConfiguration WithoutHandlers(PipelineConfiguration pipeline, IReadOnlyCollection<string> wanted)
+    private static PipelineConfiguration WithoutHandlers(PipelineConfiguration pipeline, IReadOnlyCollection<string> wanted)
     {
         var readBack = pipeline.SourceTopics.Select(topic => topic.OutputOf).OfType<string>().Except(wanted).ToHashSet(StringComparer.Ordinal);
         var modules = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);

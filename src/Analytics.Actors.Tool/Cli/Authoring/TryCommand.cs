@@ -22,8 +22,6 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// <summary>The <c>modules try</c> command: calls one module locally, the same way as a node would.</summary>
 internal sealed class TryCommand
 {
-    private static readonly TimeSpan LoadLimit = WorkerGroup.StartLimit + TimeSpan.FromSeconds(5);
-
     private readonly Argument<string> name = new("NAME") { Description = "Module name in the pipeline file." };
     private readonly Option<string[]> records = new("--records")
     {
@@ -147,7 +145,7 @@ internal sealed class TryCommand
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
             throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
-        configured = log?.Select([wanted]) ?? OfflineModules.WithoutHandlers(EnableOnly(configured, wanted, isRecorded), [wanted]);
+        configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
         await using var modules = LocalModules.Load(configured, options.Code, error, options.WorkersOf, text =>
         {
             // Why this one does not load is said once, at the end.
@@ -218,24 +216,6 @@ internal sealed class TryCommand
             : $"{records} --station {id} | analytics modules try {module} --records -";
     }
 
-    // Enables only this module, even if the pipeline disables it. For recorded records, the modules that it depends on also stay enabled.
-    private static PipelineConfiguration EnableOnly(PipelineConfiguration pipeline, string name, bool withOthers)
-    {
-        List<string> needed = [name];
-        for (var index = 0; withOthers && index < needed.Count; index++)
-        {
-            needed.AddRange(pipeline.Modules[needed[index]].Topics.Select(read => pipeline.Topics[read].OutputOf).OfType<string>().Except(needed));
-        }
-
-        return pipeline with
-        {
-            Modules = new OrderedDictionary<string, ModuleConfiguration>(
-                pipeline.Modules.Select(entry => KeyValuePair.Create(entry.Key,
-                    entry.Value with { Enabled = entry.Key == name || (entry.Value.Enabled && needed.Contains(entry.Key)) })),
-                StringComparer.Ordinal),
-        };
-    }
-
     private RecordHistory OpenFiles(ParseResult parse, PipelineConfiguration configured, CodeOptions code, CancellationToken cancellation)
     {
         var files = parse.GetValue(records)!;
@@ -249,10 +229,9 @@ internal sealed class TryCommand
     private static async Task<int?> CallAsync(IModule module, ModuleInput input, TimeSpan limit, CallView view, CancellationToken cancellation)
     {
         var (asJson, output, error) = view;
-        // What it takes to load it is none of its call's time.
-        if (module is PythonModule python && await python.Workers.LoadAsync().WaitAsync(LoadLimit, cancellation).ConfigureAwait(false) is { } reason)
+        // The duration of the call does not include loading.
+        if (await LocalModules.LoadFailureAsync(module, cancellation).ConfigureAwait(false) is { } reason)
             throw new BadArgumentsException($"Cannot load module {module.Name}: {reason}");
-        if (module is MissingModule missing) throw new BadArgumentsException($"Cannot load module {module.Name}: {missing.Reason}");
         var given = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
         if (!asJson && view.ShowsInput)
             await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);

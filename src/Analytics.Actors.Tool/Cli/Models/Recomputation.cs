@@ -2,7 +2,6 @@ using System.Globalization;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Cli.Rendering;
 
 namespace Analytics.Actors.Tool.Cli.Models;
@@ -10,8 +9,6 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <summary>Loads the code of a module and its dependencies, and computes the uploads of <c>recompute</c> from the records in Kafka.</summary>
 internal static class Recomputation
 {
-    private static readonly TimeSpan LoadLimit = TimeSpan.FromSeconds(90);
-
     /// <summary>Fills <paramref name="uploads"/>, and prints where the results can differ from the live ones.</summary>
     public static async Task<RecomputeObserver> RunAsync(
         RecomputeRequest request, KafkaHistory history, CodeOptions code, RecomputeSpool<SpooledUpload> uploads, TextWriter error,
@@ -41,13 +38,8 @@ internal static class Recomputation
     // Without this check, a dependency without code would yield plausible results from incomplete inputs.
     private static async Task RequireCodeAsync(string name, IModule? loaded, CodeOptions code, CancellationToken cancellation)
     {
-        var reason = loaded switch
-        {
-            null => "The pipeline specifies no \"code\" for it, and it is not a built-in module.",
-            MissingModule missing => missing.Reason,
-            PythonModule python => await python.Workers.LoadAsync().WaitAsync(LoadLimit, cancellation).ConfigureAwait(false),
-            _ => null,
-        };
+        var reason = loaded is null ? "The pipeline specifies no \"code\" for it, and it is not a built-in module."
+            : await LocalModules.LoadFailureAsync(loaded, cancellation).ConfigureAwait(false);
         if (reason is null) return;
         throw new BadArgumentsException(
             $"Cannot load module {name}: {reason}\nThe code runs on this machine, from {string.Join(", ", code.Folders)}. Use --config to change the folders.");
