@@ -43,12 +43,15 @@ internal static class BrokerCheck
     /// <summary>Returns where one of the brokers can be used without TLS and login.</summary>
     /// <param name="bootstrapServers">host:port, comma-separated.</param>
     /// <param name="remedy">What to do where TLS or a login is wanted; null: such brokers cannot be used.</param>
+    /// <param name="stepLimit">The timeout of each step of the diagnosis, or null for the default.</param>
     /// <exception cref="BrokerUnavailableException">None can; the message names each and what it wants.</exception>
-    public static async Task RequireOpenAsync(string bootstrapServers, CancellationToken cancellation = default, string? remedy = null)
+    public static async Task RequireOpenAsync(
+        string bootstrapServers, CancellationToken cancellation = default, string? remedy = null, TimeSpan? stepLimit = null)
     {
         var addresses = Addresses(bootstrapServers)
             ?? throw new BrokerUnavailableException($"Invalid broker list \"{bootstrapServers}\". Use HOST:PORT, and separate several brokers with commas.");
-        var found = await Task.WhenAll(addresses.Select(address => ProbeAsync(address.Host, address.Port, cancellation))).ConfigureAwait(false);
+        var found = await Task.WhenAll(addresses.Select(address => ProbeAsync(address.Host, address.Port, stepLimit ?? StepLimit, cancellation)))
+            .ConfigureAwait(false);
         if (found.Any(one => one.Answer == BrokerProbeResult.Open)) return;
         // What one of several says is worth more than that others are away.
         var told = found.Zip(addresses).OrderBy(one => one.First.Answer).First();
@@ -85,19 +88,19 @@ internal static class BrokerCheck
         _ => $"Cannot reach a broker at {address}: {detail}",
     };
 
-    private static async Task<(BrokerProbeResult Answer, string Detail)> ProbeAsync(string host, int port, CancellationToken cancellation)
+    private static async Task<(BrokerProbeResult Answer, string Detail)> ProbeAsync(string host, int port, TimeSpan stepLimit, CancellationToken cancellation)
     {
-        var first = await TryAsync(host, port, ProbeKafkaAsync, cancellation).ConfigureAwait(false);
+        var first = await TryAsync(host, port, stepLimit, ProbeKafkaAsync, cancellation).ConfigureAwait(false);
         if (first.Answer != BrokerProbeResult.Silent) return first;
-        var second = await TryAsync(host, port, ProbeTlsAsync, cancellation).ConfigureAwait(false);
+        var second = await TryAsync(host, port, stepLimit, ProbeTlsAsync, cancellation).ConfigureAwait(false);
         return second.Answer is BrokerProbeResult.RequiresTls or BrokerProbeResult.Other ? second : first;
     }
 
     private static async Task<(BrokerProbeResult Answer, string Detail)> TryAsync(
-        string host, int port, Func<string, NetworkStream, CancellationToken, Task<BrokerProbeResult>> talk, CancellationToken cancellation)
+        string host, int port, TimeSpan stepLimit, Func<string, NetworkStream, CancellationToken, Task<BrokerProbeResult>> talk, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(StepLimit);
+        limit.CancelAfter(stepLimit);
         using var client = new TcpClient();
         try
         {
@@ -114,7 +117,7 @@ internal static class BrokerCheck
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return (BrokerProbeResult.Unreachable, $"the connection timed out after {StepLimit.TotalSeconds:0} s.");
+            return (BrokerProbeResult.Unreachable, $"the connection timed out after {stepLimit.TotalSeconds:0} s.");
         }
 
         try

@@ -59,8 +59,10 @@ internal static class CommandRoot
         try
         {
             // By default, System.CommandLine ends the process two seconds after a signal, even if work is still in progress.
-            var invocation =
-                new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error };
+            var invocation = new CliInvocation
+            {
+                EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error, MinTimeout = desk.MinTimeout,
+            };
             return await parsed.InvokeAsync(invocation, stop).ConfigureAwait(false);
         }
         catch (BadArgumentsException refused)

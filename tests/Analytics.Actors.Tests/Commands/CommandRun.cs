@@ -17,6 +17,9 @@ internal sealed record CommandRun(int Code, string Output, string Error)
         (Lines.FirstOrDefault(line => line.TrimStart().StartsWith(begins, StringComparison.Ordinal))
             ?? throw new InvalidOperationException($"no line begins with {begins}: {Output}{Error}")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
+    /// <summary>Returns a context in which a command waits for nodes and brokers as long as the tests do.</summary>
+    public static CliContext Context(bool isTerminal = false) => new(TimeProvider.System, isTerminal) { MinTimeout = Waiting.Timeout };
+
     public static Task<CommandRun> AtAsync(LiveNode node, params string[] arguments) => RunAsync([.. arguments, "--address", node.Address]);
 
     public static Task<CommandRun> RunAsync(params string[] arguments) => RunAsync(null, arguments);
@@ -28,7 +31,7 @@ internal sealed record CommandRun(int Code, string Output, string Error)
     {
         using var output = new StringWriter();
         using var error = new StringWriter();
-        var code = await CommandRoot.RunAsync(arguments, new CliContext(TimeProvider.System, false), output, error, CancellationToken.None, workshop);
+        var code = await CommandRoot.RunAsync(arguments, Context(), output, error, CancellationToken.None, workshop);
         return new CommandRun(code, output.ToString(), error.ToString());
     }
 
@@ -44,7 +47,7 @@ internal sealed record CommandRun(int Code, string Output, string Error)
         using (output = new WatchedWriter(Look))
         using (error = new WatchedWriter(Look))
         {
-            var code = await CommandRoot.RunAsync(arguments, new CliContext(TimeProvider.System, isTerminal), output, error, stop.Token);
+            var code = await CommandRoot.RunAsync(arguments, Context(isTerminal), output, error, stop.Token);
             isEnough(output.Text + error.Text).ShouldBeTrue($"it was stopped for its time; written: {output.Text}{error.Text}");
             return new CommandRun(code, output.Text, error.Text);
         }

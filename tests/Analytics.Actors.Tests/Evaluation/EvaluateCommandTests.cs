@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Tool.Cli.Rendering;
 
 namespace Analytics.Actors.Tests.Evaluation;
 
@@ -68,7 +67,7 @@ public sealed class EvaluateCommandTests : IDisposable
         using var terminal = new StringWriter();
 
         var code = await CommandRoot.RunAsync(["evaluate", "--module", "last", "--pipeline", PathOf("pipeline.json"), "--records", PathOf("load.csv")],
-            new CliContext(TimeProvider.System, false), terminal, terminal, CancellationToken.None);
+            CommandRun.Context(), terminal, terminal, CancellationToken.None);
 
         code.ShouldBe(0);
         terminal.ToString().ShouldMatch(@"(?s)STATION .*\nDead letters: 1\n  1 invalid-id[^\n]*\n\z");

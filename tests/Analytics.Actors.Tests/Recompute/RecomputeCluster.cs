@@ -41,7 +41,10 @@ internal sealed class RecomputeCluster : IAsyncDisposable
     {
         Pipeline = PipelineFiles.Valid(pipeline);
         Broker = LiveNode.StartBroker(Pipeline);
-        Target = new KafkaTarget(KafkaClientOptions.ForEmbeddedBroker(Broker.BootstrapServers), Pipeline, LiveNode.Group, null);
+        Target = new KafkaTarget(KafkaClientOptions.ForEmbeddedBroker(Broker.BootstrapServers), Pipeline, LiveNode.Group, null)
+        {
+            LookupTimeout = Waiting.Timeout,
+        };
         producer = new PartitionProducer(Target.Kafka);
         folder.CreateSubdirectory("modules");
         SetFactor(1);

@@ -62,7 +62,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     /// <summary>A client of the node that a command's options name, known to it as they say.</summary>
     public static HttpClient Connect(ParseResult parse, TimeSpan answerLimit) => Connect(
         parse.GetValue<string>(AddressName)!, parse.GetValue(Token) ?? Environment.GetEnvironmentVariable(TokenVariable),
-        parse.GetValue(Ca), parse.GetValue(Certificate), parse.GetValue(Key), answerLimit);
+        parse.GetValue(Ca), parse.GetValue(Certificate), parse.GetValue(Key), CliInvocation.Timeout(parse, answerLimit));
 
     /// <summary>With the token of the environment, if there is one.</summary>
     public static HttpClient Connect(string address, TimeSpan answerLimit) =>

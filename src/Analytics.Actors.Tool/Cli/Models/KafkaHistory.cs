@@ -52,7 +52,7 @@ internal sealed class KafkaHistory(KafkaTarget target, long nowMs, TextWriter er
         foreach (var topic in logs.Zip(oldest).Where(pair => pair.First.From > 0).GroupBy(pair => pair.First.Partition.Topic))
             WarnOfRetention(topic.Key, leads[topic.Key], sinceMs, topic.Max(pair => pair.Second is { } first ? RecordTimestamp.Read(first) : nowMs));
 
-        using var admin = new TopicAdmin(target.Kafka);
+        using var admin = new TopicAdmin(target.Kafka, timeout: target.LookupTimeout);
         // The embedded broker cannot look up offsets by time, and its logs are short.
         var hasTimeIndex = !await admin.IsEmbeddedAsync().WaitAsync(cancellation).ConfigureAwait(false);
         List<OffsetRange> ranges = [];

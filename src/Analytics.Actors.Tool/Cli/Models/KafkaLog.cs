@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <summary>Looks up the offset ranges of topics, and opens readers for them. It leaves no state on the brokers.</summary>
 internal sealed class KafkaLog(KafkaTarget target) : IDisposable
 {
-    private readonly PositionLookup lookup = new(target.Kafka.WithShortFetchWait(), GroupOf(target), timeout: TimeSpan.FromSeconds(15));
+    private readonly PositionLookup lookup = new(target.Kafka.WithShortFetchWait(), GroupOf(target), timeout: target.LookupTimeout);
 
     public static RangeReader Reader(KafkaTarget target, IReadOnlyList<OffsetRange> ranges, CancellationToken cancellation, int? bufferBytes = null) =>
         new(target.Kafka, GroupOf(target), ranges, cancellation, bufferBytes);

@@ -29,6 +29,9 @@ internal sealed record CliContext(TimeProvider Time, bool IsRedrawn)
 
     /// <summary>True if a user at a terminal can answer a prompt.</summary>
     public bool IsInteractive { get; init; }
+
+    /// <summary>Lengthens the timeouts of requests to nodes and brokers. Tests set it, so that a stalled machine does not change their result.</summary>
+    public TimeSpan MinTimeout { get; init; }
 }
 
 /// <summary>

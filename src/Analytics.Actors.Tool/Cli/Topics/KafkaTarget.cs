@@ -16,6 +16,11 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// <param name="Node">A client for a running node of this cluster; null if no node responds.</param>
 internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfiguration Pipeline, string Group, HttpClient? Node) : IDisposable
 {
+    private static readonly TimeSpan DefaultLookupTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>How long a command that reads past records waits for the brokers to return partitions and offsets.</summary>
+    public TimeSpan LookupTimeout { get; init; } = DefaultLookupTimeout;
+
     /// <summary>The folders and interpreters in which this machine finds module code. They never come from a node.</summary>
     public CodeOptions Code { get; init; } = new();
 
@@ -116,15 +121,16 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             // Another cluster's node, which happens to run here, has nothing to say of this one.
             var isOurs = cluster?["kafka"]?.ToString() is { } its && its.Split(',').Intersect(servers.Split(',')).Any();
             var kafka = options.ToKafkaClientOptions() with { BootstrapServers = servers, ClientId = client };
-            await RequireAsync(kafka, cluster is not null && !isChosen ? $"the node at {http.BaseAddress}" : named is null ? reading.File : null, cancellation)
-                .ConfigureAwait(false);
-            var deployed = isOurs && parse.GetValue(pipeline) is null ? await PipelineAsync(http, cancellation).ConfigureAwait(false) : null;
+            var from = cluster is not null && !isChosen ? $"the node at {http.BaseAddress}" : named is null ? reading.File : null;
+            await RequireAsync(kafka, from, CliInvocation.Timeout(parse, BrokerLimit), cancellation).ConfigureAwait(false);
+            var deployed = isOurs && parse.GetValue(pipeline) is null ? await RequirePipelineAsync(http, cancellation).ConfigureAwait(false) : null;
             var configured = deployed?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
             var group = isOurs ? cluster!["group"]!.ToString() : options.Group;
             if (!isOurs) http.Dispose();
             return new KafkaTarget(kafka, configured, group, isOurs ? http : null)
             {
                 Code = options.Code, PipelineVersion = deployed?.Version ?? 0, StoreId = isOurs ? cluster!["store_id"]?.ToString() : null,
+                LookupTimeout = CliInvocation.Timeout(parse, DefaultLookupTimeout),
             };
         }
 
@@ -134,8 +140,8 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             try
             {
                 using var http = NodeClient.Connect(NodeClient.DefaultAddress, CompletionLimit);
-                return [.. namesOf(PipelineAsync(http, CancellationToken.None).GetAwaiter().GetResult()?.Pipeline ?? InputFiles.Pipeline(null))
-                    .Select(name => new CompletionItem(name))];
+                var deployed = PipelineOf(AskAsync(http, "config", CancellationToken.None).GetAwaiter().GetResult());
+                return [.. namesOf(deployed?.Pipeline ?? InputFiles.Pipeline(null)).Select(name => new CompletionItem(name))];
             }
             catch (BadArgumentsException)
             {
@@ -143,8 +149,28 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             }
         }
 
-        private static async Task<(PipelineConfiguration Pipeline, long Version)?> PipelineAsync(HttpClient http, CancellationToken cancellation) =>
-            await AskAsync(http, "config", cancellation).ConfigureAwait(false) is { } shown && shown["text"]?.ToString() is { } text
+        // The local file may differ from the cluster's pipeline, so the speed of the node must not decide which of them a command uses.
+        private static async Task<(PipelineConfiguration Pipeline, long Version)?> RequirePipelineAsync(HttpClient http, CancellationToken cancellation)
+        {
+            try
+            {
+                return PipelineOf(JsonNode.Parse(await http.GetStringAsync("/api/v1/config", cancellation).ConfigureAwait(false)));
+            }
+            catch (Exception refused) when (refused is HttpRequestException { StatusCode: not null } or JsonException)
+            {
+                return null;
+            }
+            catch (Exception silent) when (silent is HttpRequestException || (silent is OperationCanceledException && !cancellation.IsCancellationRequested))
+            {
+                var what = silent is HttpRequestException ? "the connection failed" : $"no response within {http.Timeout.TotalSeconds:0} s";
+                throw new IOException(
+                    $"Cannot get the pipeline from the node at {http.BaseAddress}: {what}. Retry, try another node with --address, or pass --pipeline FILE.",
+                    silent);
+            }
+        }
+
+        private static (PipelineConfiguration Pipeline, long Version)? PipelineOf(JsonNode? shown) =>
+            shown?["text"]?.ToString() is { } text
             && PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the node's pipeline").Configuration is { } deployed
             ? (deployed, (long?)shown["version"] ?? 0)
             : null;
@@ -164,7 +190,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
         }
 
         // The client library itself would wait for brokers for as long as it is let.
-        private static async Task RequireAsync(KafkaClientOptions kafka, string? from, CancellationToken cancellation)
+        private static async Task RequireAsync(KafkaClientOptions kafka, string? from, TimeSpan probeLimit, CancellationToken cancellation)
         {
             var lastWords = "";
             try
@@ -172,7 +198,8 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
                 if (kafka.Common.GetValueOrDefault("security.protocol") is null or "plaintext" or "PLAINTEXT")
                 {
                     await BrokerCheck.RequireOpenAsync(kafka.BootstrapServers, cancellation,
-                        "use --config FILE with a node configuration that sets security.protocol and related options in kafka.common.").ConfigureAwait(false);
+                        "use --config FILE with a node configuration that sets security.protocol and related options in kafka.common.", probeLimit)
+                        .ConfigureAwait(false);
                     return;
                 }
 
