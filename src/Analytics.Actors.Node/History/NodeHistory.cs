@@ -63,9 +63,10 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         await PrepareAsync(cancellation).ConfigureAwait(false);
         Task<HistoryRegion> region;
         lock (gate) region = available.Task;
+        var timeout = context.MinTimeout > StartTimeout ? context.MinTimeout : StartTimeout;
         try
         {
-            await (await region.WaitAsync(StartTimeout, cancellation).ConfigureAwait(false)).ForgetAsync(station, atMs, cancellation).ConfigureAwait(false);
+            await (await region.WaitAsync(timeout, cancellation).ConfigureAwait(false)).ForgetAsync(station, atMs, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException late)
         {
@@ -91,7 +92,9 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
 
     private OpenJournal Open()
     {
-        var database = context.Options.History is { } other ? JournalDatabase.At(other) : JournalDatabase.BesideStore(context.Options.Store);
+        var database = context.Options.History is { } other
+            ? JournalDatabase.At(other, context.MinTimeout)
+            : JournalDatabase.BesideStore(context.Options.Store, context.MinTimeout);
         var retention = new RetentionCache(context);
         return new OpenJournal(database, new HistoryJournal(database, retention.Read, context.Time));
     }
@@ -115,7 +118,7 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
                 incarnation.Region = region;
                 if (isStopped) incarnation.StopRegion();
                 if (isStopped || current != incarnation) return;
-                available.TrySetResult(new HistoryRegion(region));
+                available.TrySetResult(new HistoryRegion(region, context.MinTimeout));
             }
 
             if (hasShards) HistoryActors.StartFeederElection(incarnation.System, isFeeder => SetFeeder(incarnation, isFeeder));

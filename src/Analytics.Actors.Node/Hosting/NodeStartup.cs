@@ -118,7 +118,10 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     {
         var status = new FeedStatus(context.Observer.Metrics.History, context.Logger, parts.Time);
         context.Observer.Metrics.History.Lag = status.Lag;
-        return new NodeHistory(new HistoryContext(options, () => context.Pipeline, parts.Kafka, context.KafkaLog, status, context.Logger, parts.Time));
+        return new NodeHistory(new HistoryContext(options, () => context.Pipeline, parts.Kafka, context.KafkaLog, status, context.Logger, parts.Time)
+        {
+            MinTimeout = parts.MinQueryTimeout,
+        });
     }
 
     private void RequireCodeForResharding(PipelineConfiguration pipeline)

@@ -20,7 +20,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
         {
           "topics": { "METERS": { "envelope": "list", "fields": ["kw"], "start": "earliest" } },
           "modules": {
-            "m": { "topics": ["METERS"], "code": "python:meter:f", "retries": 1, "retryDelay": "10ms",
+            "m": { "topics": ["METERS"], "code": "python:meter:f", "retries": 1, "retryDelay": "10ms", "callTimeout": "170s",
                    "batch": { "handler": "python:upload:handler", "deadline": "170s" } }
           }
         }

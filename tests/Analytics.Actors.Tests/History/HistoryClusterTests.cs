@@ -60,7 +60,8 @@ public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture
             await rig.SendAsync([3], "a");
             await rig.Platform.ReadAsync(Output, 3);
             await WaitStatusAsync(node, "degraded");
-            (await node.ScrapeAsync()).Value("data_analysis_history_lag_records", "topic", Output).ShouldBe(1);
+            // A failed commit of the earlier offsets can degrade the node before the feed has read the new record.
+            await node.WaitUntilAsync("a lag of 1", async () => (await node.ScrapeAsync()).Value("data_analysis_history_lag_records", "topic", Output) == 1);
         }
         finally
         {

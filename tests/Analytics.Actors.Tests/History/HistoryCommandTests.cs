@@ -39,6 +39,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     private readonly EmbeddedBroker broker = LiveNode.StartBroker(Pipeline);
     private readonly long firstMs = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 3_600_000 - Hours - 3) * 3_600_000;
     private LiveNode node = null!;
+    private TimeSpan minTimeout = Waiting.Timeout;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -125,6 +126,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     [Fact]
     public async Task A_locked_journal_fails_forget_with_a_message_about_what_was_deleted()
     {
+        minTimeout = TimeSpan.Zero;
         await FillAsync("A");
         using (var writer = SqliteSession.Open(JournalPath, TestTimeouts.Sqlite, readOnly: false))
         {
@@ -210,7 +212,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
 
     private async Task StartAsync(PipelineConfiguration pipeline)
     {
-        node = new LiveNode(broker, folder, pipeline,
+        node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder), pipeline, parts => parts with { MinQueryTimeout = minTimeout },
             Module("ahead", kw => new { next = (int[])[kw + 101, kw + 102, kw + 103] }), Module("latest", kw => new { negated = -kw, note = "=<b>1</b>" }),
             Module("plain", kw => new { kw }));
         await node.StartAsync();

@@ -4,6 +4,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Tests.Http;
+using Analytics.Actors.Tests.Pipeline;
 using static Analytics.Actors.Tests.History.HistoryRig;
 
 namespace Analytics.Actors.Tests.History;
@@ -96,7 +97,7 @@ public sealed class HistoryNodeTests
     public async Task Offsets_that_are_ahead_of_an_emptied_journal_are_not_trusted()
     {
         await using var rig = new HistoryRig();
-        using var database = JournalDatabase.BesideStore(rig.Options.Store);
+        using var database = JournalDatabase.BesideStore(rig.Options.Store, Waiting.Timeout);
         await using (var first = await rig.StartAsync())
         {
             await rig.SendAsync([1], "a");
@@ -113,7 +114,7 @@ public sealed class HistoryNodeTests
     public async Task The_feeder_deletes_expired_results_of_silent_stations()
     {
         await using var rig = new HistoryRig();
-        using var database = JournalDatabase.BesideStore(rig.Options.Store);
+        using var database = JournalDatabase.BesideStore(rig.Options.Store, Waiting.Timeout);
         await using var node = await rig.StartAsync();
         await rig.SendAsync([1], "a");
         await ExpectAsync(node, "a", 1);
@@ -122,6 +123,9 @@ public sealed class HistoryNodeTests
             (await database.QueryAsync($"SELECT 1 FROM {JournalDatabase.Table}", [], _ => 0, CancellationToken.None)).Count == 0);
     }
 
-    private static async Task ApplyAsync(LiveNode node, string? history) =>
-        (await node.Host.Running!.Admin.Configurations.ApplyAsync(Text(history), null, "a test", "", CancellationToken.None)).Version.ShouldNotBeNull();
+    private static async Task ApplyAsync(LiveNode node, string? history)
+    {
+        var text = PipelineFiles.Valid(Text(history)).WithTestTimeouts().Text;
+        (await node.Host.Running!.Admin.Configurations.ApplyAsync(text, null, "a test", "", CancellationToken.None)).Version.ShouldNotBeNull();
+    }
 }

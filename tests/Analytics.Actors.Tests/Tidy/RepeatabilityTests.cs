@@ -28,6 +28,10 @@ public partial class RepeatabilityTests
         .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File)).Contains("}.WithTestTimeouts()", StringComparison.Ordinal))
         .ShouldBeEmpty("call WithTestTimeouts on the NodeDependencies, or use LiveNode");
 
+    [Fact]
+    public void Actor_systems_use_the_scheduler_of_nodes() => Find(UnitTests, CreatesActorSystem(), "TestActorSystem.cs", "ClusterSchedulerPerformanceTests.cs")
+        .ShouldBeEmpty("use TestActorSystem.Create, because Akka's default scheduler can block the whole thread pool when it starts");
+
     // librdkafka closes the broker's listener and binds the port again. A child process holds a copy of the listener between fork and exec. If another
     // test starts a process at that moment, the bind fails and librdkafka aborts the test host.
     [Fact]
@@ -79,6 +83,9 @@ public partial class RepeatabilityTests
     [GeneratedRegex(@"\b(Stopwatch|TickCount(64)?|Thread\.Sleep|DateTime(Offset)?\.(Utc)?Now|TimeProvider\.System)\b"
         + @"|(Task\.Delay|new PeriodicTimer)\((?!([^()]|\(([^()]|\([^()]*\))*\))*, time\b)")]
     private static partial Regex BypassesTimeProvider();
+
+    [GeneratedRegex(@"\bActorSystem\.Create\(")]
+    private static partial Regex CreatesActorSystem();
 
     [GeneratedRegex(@"\bnew NodeDependencies\b")]
     private static partial Regex CreatesDependencies();

@@ -12,6 +12,9 @@ internal sealed record HistoryContext(
     NodeOptions Options, Func<PipelineConfiguration> Pipeline, KafkaClientOptions Kafka, ClientLog KafkaLog, FeedStatus Status, ILogger Logger,
     TimeProvider Time)
 {
+    /// <summary>Lengthens the timeouts of the journal and of an operator's requests. Tests set it.</summary>
+    public TimeSpan MinTimeout { get; init; }
+
     /// <summary>The modules that keep a history. A disabled module is included, so that its past results stay readable until they expire.</summary>
     public IEnumerable<ModuleConfiguration> Modules => Pipeline().Modules.Values.Where(module => module.HistoryMs is not null);
 

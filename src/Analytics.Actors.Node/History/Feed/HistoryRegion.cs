@@ -5,7 +5,8 @@ namespace Analytics.Actors.Node.History.Feed;
 
 /// <summary>Sends requests to the history actors of stations, wherever they run. The methods throw <see cref="HistoryUnavailableException"/>.</summary>
 /// <param name="region">The shard region, or its proxy.</param>
-internal sealed class HistoryRegion(IActorRef region)
+/// <param name="minForgetTimeout">Lengthens the timeout of <see cref="ForgetAsync"/>.</param>
+internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout = default)
 {
     private const int RequestsMax = 500, Attempts = 3;
 
@@ -30,7 +31,7 @@ internal sealed class HistoryRegion(IActorRef region)
         });
 
     public Task ForgetAsync(string station, long atMs, CancellationToken cancellation) =>
-        AskAsync(new ForgetStation(station, atMs), ForgetTimeout, cancellation);
+        AskAsync(new ForgetStation(station, atMs), minForgetTimeout > ForgetTimeout ? minForgetTimeout : ForgetTimeout, cancellation);
 
     private static IEnumerable<List<StationResult>> Split(IEnumerable<StationResult> results)
     {

@@ -15,8 +15,10 @@ internal sealed class JournalDatabase : IDisposable
     public const string Table = "history_journal";
     public const string Plugin = "analytics.history.journal";
 
-    // Shorter than the circuit breaker's timeout, so that a failure has the database's message.
-    private const int TimeoutSeconds = 8;
+    private const int DefaultTimeoutSeconds = 8;
+
+    // The circuit breaker waits longer than the driver, so that a failure has the database's message.
+    private const int BreakerMarginSeconds = 2;
     private const int QueriesMax = 4;
 
     // An arbitrary number that differs from the lock of the store's migrations.
@@ -24,12 +26,13 @@ internal sealed class JournalDatabase : IDisposable
 
     private readonly string connectionString;
     private readonly string description;
+    private readonly int timeoutSeconds;
 
     // SQLite calls block their thread, and PostgreSQL has few connections to spare.
     private readonly SemaphoreSlim queries = new(QueriesMax);
 
-    private JournalDatabase(string? path, string connectionString, string description) =>
-        (Path, this.connectionString, this.description) = (path, connectionString, description);
+    private JournalDatabase(string? path, string connectionString, string description, int timeoutSeconds) =>
+        (Path, this.connectionString, this.description, this.timeoutSeconds) = (path, connectionString, description, timeoutSeconds);
 
     /// <summary>The SQLite file, or null for PostgreSQL.</summary>
     public string? Path { get; }
@@ -57,7 +60,7 @@ internal sealed class JournalDatabase : IDisposable
           replay-filter.mode = off
           circuit-breaker {
             max-failures = 10
-            call-timeout = 10 s
+            call-timeout = {{timeoutSeconds + BreakerMarginSeconds}} s
             reset-timeout = 1 s
           }
         }
@@ -73,30 +76,33 @@ internal sealed class JournalDatabase : IDisposable
         """;
 
     /// <summary>Returns the default location. SQLite gets a separate file, so that the journal never holds the write lock of the checkpoints.</summary>
-    public static JournalDatabase BesideStore(StoreOptions store) => At(store.Path is { } path ? new StoreOptions { Path = FileBeside(path) } : store);
+    public static JournalDatabase BesideStore(StoreOptions store, TimeSpan minTimeout = default) =>
+        At(store.Path is { } path ? new StoreOptions { Path = FileBeside(path) } : store, minTimeout);
 
     public static string FileBeside(string storePath) => System.IO.Path.ChangeExtension(storePath, $".history{System.IO.Path.GetExtension(storePath)}");
 
-    public static JournalDatabase At(StoreOptions database)
+    /// <param name="minTimeout">Lengthens the timeout of each operation. Tests set it, so that a stalled machine does not change their result.</param>
+    public static JournalDatabase At(StoreOptions database, TimeSpan minTimeout = default)
     {
+        var timeoutSeconds = Math.Max(DefaultTimeoutSeconds, (int)minTimeout.TotalSeconds);
         if (database.Path is not null)
         {
             SqliteNative.EnsureLoaded();
             var path = System.IO.Path.GetFullPath(database.Path);
-            var file = new SqliteConnectionStringBuilder { DataSource = path, DefaultTimeout = TimeoutSeconds };
-            return new JournalDatabase(path, file.ConnectionString, $"the SQLite file '{path}'");
+            var file = new SqliteConnectionStringBuilder { DataSource = path, DefaultTimeout = timeoutSeconds };
+            return new JournalDatabase(path, file.ConnectionString, $"the SQLite file '{path}'", timeoutSeconds);
         }
 
         var address = PostgreSqlAddress.Parse(database.Url!);
         var settings = new NpgsqlConnectionStringBuilder(address.Settings.ConnectionString)
         {
-            Pooling = true, MinPoolSize = 0, MaxPoolSize = 2 * QueriesMax, Timeout = TimeoutSeconds, CommandTimeout = TimeoutSeconds,
+            Pooling = true, MinPoolSize = 0, MaxPoolSize = 2 * QueriesMax, Timeout = timeoutSeconds, CommandTimeout = timeoutSeconds,
             CancellationTimeout = -1, NoResetOnClose = true, Enlist = false,
         };
         settings.ApplicationName ??= "analytics-history";
         settings.Remove("Target Session Attributes");
         if (settings.Host!.Contains(',')) settings.TargetSessionAttributes = "primary";
-        return new JournalDatabase(null, settings.ConnectionString, address.ToString());
+        return new JournalDatabase(null, settings.ConnectionString, address.ToString(), timeoutSeconds);
     }
 
     /// <summary>Creates the table if it is missing. The library's own initialization has no lock, and fails if two nodes start together.</summary>
@@ -186,8 +192,8 @@ internal sealed class JournalDatabase : IDisposable
 
     private async Task<T> UseAsync<T>(Func<DbConnection, Task<T>> work, CancellationToken cancellation, bool createsFolder = false)
     {
-        if (!await queries.WaitAsync(TimeSpan.FromSeconds(TimeoutSeconds), cancellation).ConfigureAwait(false))
-            throw new HistoryUnavailableException($"The history journal in {description} did not respond within {TimeoutSeconds} s.");
+        if (!await queries.WaitAsync(TimeSpan.FromSeconds(timeoutSeconds), cancellation).ConfigureAwait(false))
+            throw new HistoryUnavailableException($"The history journal in {description} did not respond within {timeoutSeconds} s.");
         try
         {
             // The SQLite driver completes synchronously, and must not block the caller's actor.

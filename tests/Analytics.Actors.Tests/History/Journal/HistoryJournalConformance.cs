@@ -14,11 +14,9 @@ namespace Analytics.Actors.Tests.History.Journal;
 /// <summary>Tests the actors, queries and retention on a real database. Each request goes to a new incarnation unless a test keeps one.</summary>
 public abstract class HistoryJournalConformance : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
-
     private readonly JournalExamples clock = new();
     private readonly Dictionary<string, long> retention = new() { ["load"] = 90 * Day, ["fee"] = 2 * Day };
-    private readonly ActorSystem system = ActorSystem.Create("journal", "akka.loglevel = ERROR");
+    private readonly ActorSystem system = TestActorSystem.Create("journal", "akka.loglevel = ERROR");
     private JournalDatabase database = null!;
     private HistoryJournal journal = null!;
 
@@ -29,11 +27,11 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        database = JournalDatabase.BesideStore(Store);
+        database = JournalDatabase.BesideStore(Store, Waiting.Timeout);
         journal = new HistoryJournal(database, () => retention, clock);
         journal.Install(system);
         // Several nodes start together.
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => JournalDatabase.BesideStore(Store).PrepareAsync(CancellationToken.None)));
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => JournalDatabase.BesideStore(Store, Waiting.Timeout).PrepareAsync(CancellationToken.None)));
     }
 
     public virtual async Task DisposeAsync()
@@ -123,7 +121,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         await StoreAsync(clock.Result(2 * Hour, 2));
 
         var request = new StoreResults("S1", [clock.Result(2 * Hour, 2), clock.Result(Hour, 3)]);
-        (await outdated.Ask(request, Patience)).ShouldBeOfType<HistoryFailed>();
+        (await outdated.Ask(request, Waiting.Timeout)).ShouldBeOfType<HistoryFailed>();
         (await StoreAsync([.. request.Results])).ShouldBe(1);
         (await ValuesAsync()).ShouldBe([1, 2, 3]);
     }
@@ -208,9 +206,9 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         await StoreAsync(clock.Result(3 * Hour, 1), clock.Result(3 * Hour, 2, module: "fee"));
         await StoreAsync(clock.Result(3 * Hour, 3, "S2"));
         var actor = Start();
-        (await actor.Ask(new ForgetStation("S1", clock.NowMs - Hour), Patience)).ShouldBeOfType<HistoryDone>();
+        (await actor.Ask(new ForgetStation("S1", clock.NowMs - Hour), Waiting.Timeout)).ShouldBeOfType<HistoryDone>();
         (await StoreAsync(actor, clock.Result(2 * Hour, 4))).ShouldBe(0);
-        (await Start().Ask(new ForgetStation("S1", clock.NowMs - Day), Patience)).ShouldBeOfType<HistoryDone>();
+        (await Start().Ask(new ForgetStation("S1", clock.NowMs - Day), Waiting.Timeout)).ShouldBeOfType<HistoryDone>();
         (await RowsAsync()).ShouldBe(2, "the result of S2 and one forget event remain");
 
         (await StoreAsync(clock.Result(3 * Hour, 1), clock.Result(2 * Hour, 4, module: "new"), clock.Result(0, 5))).ShouldBe(1);
@@ -244,7 +242,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         var actor = Start();
         await StoreAsync(actor, clock.Result(Hour, 1));
         await database.QueryAsync("DROP TABLE history_journal", [], _ => 0, CancellationToken.None);
-        (await actor.Ask(new StoreResults("S1", [clock.Result(0, 2)]), Patience)).ShouldBeOfType<HistoryFailed>();
+        (await actor.Ask(new StoreResults("S1", [clock.Result(0, 2)]), Waiting.Timeout)).ShouldBeOfType<HistoryFailed>();
         (await Should.ThrowAsync<HistoryUnavailableException>(() => ValuesAsync())).Message.ShouldContain("history_journal");
 
         await journal.PrepareAsync(CancellationToken.None);
@@ -261,7 +259,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         (await journal.SweepAsync(CancellationToken.None)).ShouldBe(1);
 
         // This is the configuration that the manual shows.
-        var reader = ActorSystem.Create("reader", $$"""
+        var reader = TestActorSystem.Create("reader", $$"""
             akka.actor.serializers.analytics-history = "Analytics.Actors.Node.History.Journal.HistorySerializer, Analytics.Actors.Node"
             history-journal {
               provider-name = "{{Reader.Provider}}"
@@ -292,7 +290,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         }
 
         async Task<IEnumerable<(string, int)>> ReadAsync(Source<EventEnvelope, Akka.NotUsed> events) =>
-            (await events.RunWith(Sink.Seq<EventEnvelope>(), reader.Materializer()).WaitAsync(Patience))
+            (await events.RunWith(Sink.Seq<EventEnvelope>(), reader.Materializer()).WaitAsync(Waiting.Timeout))
             .Select(envelope => (StationResult)envelope.Event).Select(result => (result.Module, ValueOf(result.Json)));
     }
 
@@ -303,7 +301,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
 
     private static async Task<int> StoreAsync(IActorRef actor, params StationResult[] results)
     {
-        var reply = await actor.Ask(new StoreResults(results[0].Station, results), Patience);
+        var reply = await actor.Ask(new StoreResults(results[0].Station, results), Waiting.Timeout);
         return reply.ShouldBeOfType<HistoryDone>(reply.ToString()).Stored;
     }
 

@@ -24,6 +24,7 @@ public sealed class StationHistoryTests : TestKit
     private StationHistorySettings settings;
 
     public StationHistoryTests() : base($$"""
+        {{TestActorSystem.Hocon}}
         akka.loglevel = OFF
         akka.test.single-expect-default = 60s
         {{Plugin}} {
