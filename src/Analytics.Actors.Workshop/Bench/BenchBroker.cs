@@ -35,7 +35,7 @@ internal sealed class BenchBroker : IAsyncDisposable
         BenchOptions options, IBenchProgress progress, CancellationToken cancellation, int partitions = 64) =>
         options.BootstrapServers is { } servers
         ? new BenchBroker(new ExternalTopics(servers, progress.Report), isEmbedded: false, partitions)
-        : new BenchBroker(await EmbeddedTopics.StartAsync(cancellation).ConfigureAwait(false), isEmbedded: true, partitions);
+        : new BenchBroker(await EmbeddedTopics.StartAsync(partitions, cancellation).ConfigureAwait(false), isEmbedded: true, partitions);
 
     /// <summary>Where a key's records are: with its shard, as the topics have as many partitions as there are shards.</summary>
     public int PartitionOf(ReadOnlySpan<byte> key) => Murmur2.Partition(key, Partitions);

@@ -20,10 +20,12 @@ internal sealed class EmbeddedTopics : IBenchTopics
 
     public string GroupPrefix => "bench";
 
-    public static async Task<EmbeddedTopics> StartAsync(CancellationToken cancellation)
+    /// <param name="partitions">The partition count of the default pipeline's topics, which the broker creates at its start.</param>
+    public static async Task<EmbeddedTopics> StartAsync(int partitions, CancellationToken cancellation)
     {
         const string announced = "bootstrap: ";
-        var process = BenchProcess.Start("broker", "--brokers", "1", "--port", "0", "--shards", "64", "--partitions", "64");
+        var count = partitions.ToString(CultureInfo.InvariantCulture);
+        var process = BenchProcess.Start("broker", "--brokers", "1", "--port", "0", "--shards", count, "--partitions", count);
         try
         {
             var line = await process.RequestAsync(null, line => line.StartsWith(announced, StringComparison.Ordinal),
