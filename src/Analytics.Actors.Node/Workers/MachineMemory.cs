@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Text;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Node.Workers;
 
@@ -48,21 +50,43 @@ internal sealed class MachineMemory(string root = "/")
     private (long All, long Free)? Limit(string all, string used, string parts, string files) =>
         Number(all, "") is { } most && Number(used, "") is { } now ? (most, most - now + (Number(parts, files) ?? 0)) : null;
 
+    // Every Python module checks the memory once per second, so the files are not decoded into strings.
     private long? Number(string file, string name)
     {
-        var line = Lines(file).FirstOrDefault(line => line.StartsWith(name, StringComparison.Ordinal));
-        return long.TryParse(line?[name.Length..].Trim().Split(' ')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+        using var content = new PooledBuffer();
+        Read(file, content);
+        foreach (var range in content.Written.Split((byte)'\n'))
+        {
+            var line = content.Written[range];
+            if (line.Length < name.Length || !Ascii.Equals(line[..name.Length], name)) continue;
+            var value = line[name.Length..].Trim(" \t\r"u8);
+            if (value.IndexOf((byte)' ') is >= 0 and var unit) value = value[..unit];
+            return long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+        }
+
+        return null;
     }
 
     private string[] Lines(string file)
     {
+        using var content = new PooledBuffer();
+        Read(file, content);
+        return Encoding.UTF8.GetString(content.Written).Split('\n');
+    }
+
+    // Leaves the buffer empty if the file cannot be read. Most hosts lack some of the files, so that case must not cost an exception.
+    private void Read(string file, PooledBuffer content)
+    {
+        var path = Path.Combine(root, file);
+        if (!File.Exists(path)) return;
         try
         {
-            return File.ReadAllLines(Path.Combine(root, file));
+            using var handle = File.OpenHandle(path);
+            while (RandomAccess.Read(handle, content.GetSpan(), content.Written.Length) is > 0 and var read) content.Advance(read);
         }
-        catch (Exception untold) when (untold is IOException or UnauthorizedAccessException)
+        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            return [];
+            content.Clear();
         }
     }
 }

@@ -479,7 +479,14 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     // Another process, where there may be one and those that are there do not keep up.
     private void Grow()
     {
-        if (slots.Exists(slot => !slot.IsReady) || slots.Count(slot => slot.LeavesSince is null) >= limits.Processes) return;
+        var staying = 0;
+        foreach (var slot in slots)
+        {
+            if (!slot.IsReady) return;
+            if (slot.LeavesSince is null) staying++;
+        }
+
+        if (staying >= limits.Processes) return;
         if (failure is { } reason && Since(pausedAt) < Pause)
         {
             if (slots.Count > 0) return;
@@ -523,9 +530,15 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                 if (!slot.IsReady && slot.Reason is null && Since(slot.BegunAt) >= StartLimit)
                     Kill(slot, $"the module did not load within {StartLimit.TotalSeconds:0} s");
                 if (slot.EndsSince is { } since && Since(since) >= EndLimit) slot.Worker.Kill();
-                foreach (var call in RunningIn(slot)) CheckTimeout(slot, call);
-                // Calls behind ones that take long go where they are served.
-                if (slot.IsRecalled || slot.Calls.Count <= limits.Threads || !RunningIn(slot).All(call => call.Elapsed(time) > SlowAfter)) continue;
+                var areAllSlow = true;
+                for (var index = 0; index < Math.Min(slot.Calls.Count, limits.Threads); index++)
+                {
+                    CheckTimeout(slot, slot.Calls[index]);
+                    areAllSlow &= slot.Calls[index].Elapsed(time) > SlowAfter;
+                }
+
+                // Calls that are queued behind slow calls move to another process.
+                if (slot.IsRecalled || slot.Calls.Count <= limits.Threads || !areAllSlow) continue;
                 slot.IsRecalled = true;
                 slot.Worker.Recall();
             }
@@ -574,7 +587,12 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         slot.Worker.Kill();
     }
 
-    private Slot? Find(IWorker worker) => slots.Find(slot => slot.Worker == worker);
+    private Slot? Find(IWorker worker)
+    {
+        foreach (var slot in slots)
+            if (slot.Worker == worker) return slot;
+        return null;
+    }
 
     private TimeSpan Since(long? timestamp) => timestamp is { } then ? time.GetElapsedTime(then) : TimeSpan.Zero;
 

@@ -91,18 +91,18 @@ internal static class WorkerMessages
         to.Write(Pickle.TryWrite(json.Written, pickle) ? pickle.Written : json.Written);
     }
 
-    /// <summary>Reads until the stream ends; hands over what has come together, so that one look serves many answers.</summary>
-    /// <param name="take">Takes them. More may have come by the time that it returns.</param>
+    /// <summary>Reads messages until the stream ends. Messages that arrive together are passed on together, so that they share one lock.</summary>
+    /// <param name="take">Receives the messages. It must not keep the list, which is reused.</param>
     public static void Read(Stream stream, Action<List<WorkerMessage>> take)
     {
         var buffer = new byte[65_536];
         var (begin, end) = (0, 0);
+        List<WorkerMessage> messages = [];
         while (true)
         {
             var read = stream.Read(buffer, end, buffer.Length - end);
             if (read <= 0) return;
             end += read;
-            List<WorkerMessage> messages = [];
             var needed = ReplyHeaderBytes;
             while (end - begin >= ReplyHeaderBytes)
             {
@@ -117,6 +117,7 @@ internal static class WorkerMessages
             }
 
             if (messages.Count > 0) take(messages);
+            messages.Clear();
             var rest = end - begin;
             if (needed > buffer.Length)
             {
