@@ -33,7 +33,7 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>How long late outcomes are collected into one revision, in ms.</summary>
     public const long RevisionGatherMs = 1_000;
 
-    private readonly List<BatchMember> expected = new(1);
+    private SmallList<BatchMember> expected;
     private BatchMembers members;
 
     // Trace contexts of the outcomes since the last upload. They are not persisted, because the outstanding outcomes carry them again.
@@ -388,7 +388,11 @@ internal sealed class Batch(PendingBatch opening, string module)
             if (WindowStartMs is null) members.Remove(member);
         }
 
-        if (WindowStartMs is null) expected.RemoveAll(member => member.IsUploaded);
+        if (WindowStartMs is not null) return;
+        SmallList<BatchMember> remaining = default;
+        foreach (var member in expected)
+            if (!member.IsUploaded) remaining.Add(member);
+        expected = remaining;
     }
 }
 

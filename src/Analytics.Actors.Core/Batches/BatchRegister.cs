@@ -104,7 +104,7 @@ internal sealed class BatchRegister(
         clock.ForgottenMs = state.ForgottenMs;
     }
 
-    public IEnumerable<WindowClockState> SaveClocks() => clocks.Values.Select(clock => clock.Save());
+    public IEnumerable<WindowClockState> SaveClocks() => clocks.Count == 0 ? [] : clocks.Values.Select(clock => clock.Save());
 
     /// <summary>Applies a record's manifest: opens its batches and adds its stations to event-time windows.</summary>
     public void Announce(Manifest manifest, SourcePartition source, long nowMs)

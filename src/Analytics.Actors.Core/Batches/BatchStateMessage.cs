@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Batches;
@@ -109,6 +110,23 @@ internal static class BatchStateMessage
         };
         if (debt.WindowStartMs is { } start) message.WindowStartMs = start;
         return message;
+    }
+
+    /// <summary>Writes the message that <see cref="ToMessage(in PendingBatch)"/> returns as a field, without creating it.</summary>
+    public static void Write(int field, in PendingBatch debt, StateWriter state)
+    {
+        var mark = state.Length;
+        state.Number(OpenBatch.RecordMsFieldNumber, Math.Max(0, debt.RecordMs));
+        state.Flag(OpenBatch.ReprocessedFieldNumber, debt.IsReprocessed);
+        state.Text(OpenBatch.TraceParentFieldNumber, debt.TraceParent ?? "");
+        state.Flag(OpenBatch.HomeFieldNumber, debt.IsHome);
+        if (debt.WindowStartMs is { } start) state.OptionalNumber(OpenBatch.WindowStartMsFieldNumber, start);
+        state.Number(OpenBatch.OffsetFieldNumber, debt.Offset);
+        state.Number(OpenBatch.PartitionFieldNumber, debt.Source.Partition);
+        state.Number(OpenBatch.IncarnationFieldNumber, debt.Source.Incarnation);
+        state.Text(OpenBatch.TopicFieldNumber, debt.Source.Topic);
+        state.Text(OpenBatch.BatchIdFieldNumber, debt.BatchId);
+        state.Close(field, mark);
     }
 
     public static PendingBatch FromMessage(OpenBatch message) => new(

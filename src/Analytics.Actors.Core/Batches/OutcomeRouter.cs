@@ -11,6 +11,9 @@ namespace Analytics.Actors.Core.Batches;
 /// </summary>
 internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs, BatchRegister batches)
 {
+    // Every outcome overwrites all fields of this message. A local batch copies the fields, and any receiver that keeps the message gets a clone.
+    private readonly Answer answer = new() { Kept = true };
+
     /// <summary>The version of the pipeline in which this shard's calls run. A shard is taken over again for each new version.</summary>
     public long PipelineVersion => settings.ConfigurationVersion;
 
@@ -34,38 +37,30 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
             result = default;
         }
 
-        var answer = new Answer
-        {
-            Module = module,
-            BatchId = debt.BatchId,
-            Station = station,
-            Outcome = outcome,
-            Result = UnsafeByteOperations.UnsafeWrap(result),
-            Reason = reason,
-            Topic = debt.Source.Topic,
-            Incarnation = debt.Source.Incarnation,
-            Partition = debt.Source.Partition,
-            Offset = debt.Offset,
-            Attempt = attempt,
-            Kept = true,
-            TookMs = call?.TookMs ?? 0,
-            TraceParent = debt.TraceParent ?? "",
-            Reprocessed = debt.IsReprocessed,
-            RecordMs = Math.Max(0, debt.RecordMs),
-        };
+        (answer.Module, answer.BatchId, answer.Station, answer.Outcome, answer.Reason) = (module, debt.BatchId, station, outcome, reason);
+        (answer.Topic, answer.Incarnation, answer.Partition, answer.Offset) = (debt.Source.Topic, debt.Source.Incarnation, debt.Source.Partition, debt.Offset);
+        answer.Result = result.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(result);
+        answer.Attempt = attempt;
+        answer.TookMs = call?.TookMs ?? 0;
+        answer.TraceParent = debt.TraceParent ?? "";
+        answer.Reprocessed = debt.IsReprocessed;
+        answer.RecordMs = Math.Max(0, debt.RecordMs);
+        answer.Version = outcome == Outcome.Result ? version ?? "" : "";
         if (outcome != Outcome.Nothing) answer.PipelineVersion = PipelineVersion;
-        if (outcome == Outcome.Result) answer.Version = version ?? "";
+        else answer.ClearPipelineVersion();
         if (outcome == Outcome.Result && forecastStartMs is { } firstPeriod) answer.ForecastStartMs = firstPeriod;
+        else answer.ClearForecastStartMs();
         if (debt.WindowStartMs is { } start) answer.WindowStartMs = start;
+        else answer.ClearWindowStartMs();
         outputs.Recent.Add(new RecentOutcome(nowMs, station, module, debt.BatchId, outcome, reason, attempt, call));
         var to = debt.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
         if (to != outputs.Shard.Value)
         {
-            outputs.Forward(to, answer);
+            outputs.Forward(to, answer.Clone());
             return;
         }
 
-        if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, answer));
+        if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, answer.Clone()));
         batches.AddOutcome(answer, debt.IsHome, nowMs);
     }
 }

@@ -10,6 +10,9 @@ namespace Analytics.Actors.Core.Checkpoints;
 internal sealed class Outbox
 {
     private readonly Dictionary<TopicPartition, OutboxChannel> channels = [];
+
+    // The channels to Kafka partitions, in order of creation.
+    private readonly List<(TopicPartition Destination, OutboxChannel Channel)> partitions = [];
     private readonly List<OutboxEntry> added = [];
     private readonly List<OutboxEntry> sendable = [];
     private readonly List<OutboxEntry> sendableMessages = [];
@@ -68,8 +71,13 @@ internal sealed class Outbox
     public bool HasAcknowledged => removed.Count > 0;
 
     /// <summary>The next sequence number of each topic partition, for the shard's persisted state.</summary>
-    public IEnumerable<KeyValuePair<TopicPartition, long>> NextSequences =>
-        channels.Where(pair => !pair.Value.IsMessage).Select(pair => KeyValuePair.Create(pair.Key, pair.Value.NextSequence));
+    public IEnumerable<KeyValuePair<TopicPartition, long>> NextSequences => Enumerable.Range(0, PartitionCount).Select(NextSequenceAt);
+
+    /// <summary>The number of topic partitions that have a sequence.</summary>
+    public int PartitionCount => partitions.Count;
+
+    /// <summary>Returns one element of <see cref="NextSequences"/>.</summary>
+    public KeyValuePair<TopicPartition, long> NextSequenceAt(int index) => new(partitions[index].Destination, partitions[index].Channel.NextSequence);
 
     public void Restore(TopicPartition destination, long nextSequence) => ChannelOf(destination).NextSequence = nextSequence;
 
@@ -101,7 +109,9 @@ internal sealed class Outbox
     public IReadOnlyList<OutboxAcknowledgement> TakeRemoved()
     {
         if (removed.Count == 0) return [];
-        var taken = removed.Order().Select(destination => new OutboxAcknowledgement(destination, channels[destination].AcknowledgedUpTo)).ToList();
+        var (taken, count) = (new OutboxAcknowledgement[removed.Count], 0);
+        foreach (var destination in removed) taken[count++] = new OutboxAcknowledgement(destination, channels[destination].AcknowledgedUpTo);
+        Array.Sort(taken, static (left, right) => left.Destination.CompareTo(right.Destination));
         removed.Clear();
         return taken;
     }
@@ -118,7 +128,7 @@ internal sealed class Outbox
     /// <summary>Makes the entries of a committed checkpoint sendable, and releases the destinations that waited for it.</summary>
     public void Committed(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<TopicPartition> waited)
     {
-        foreach (var entry in entries) (MessageChannel.Is(entry.Destination) ? sendableMessages : sendable).Add(entry);
+        for (var index = 0; index < entries.Count; index++) (MessageChannel.Is(entries[index].Destination) ? sendableMessages : sendable).Add(entries[index]);
         released.AddRange(waited);
     }
 
@@ -223,7 +233,9 @@ internal sealed class Outbox
 
     private OutboxChannel ChannelOf(TopicPartition destination)
     {
-        if (!channels.TryGetValue(destination, out var lane)) channels.Add(destination, lane = new OutboxChannel(destination));
+        if (channels.TryGetValue(destination, out var lane)) return lane;
+        channels.Add(destination, lane = new OutboxChannel(destination));
+        if (!lane.IsMessage) partitions.Add((destination, lane));
         return lane;
     }
 

@@ -87,6 +87,8 @@ internal sealed class FieldOwnersCache
     // The one that was needed last in front.
     private readonly List<FieldOwners> known = [];
 
+    public TopicLists TopicLists { get; } = new();
+
     public FieldOwners Of(IReadOnlyList<TopicFragment> fragments)
     {
         var index = 0;

@@ -80,6 +80,8 @@ public readonly struct ModuleResult
     {
         ArgumentNullException.ThrowIfNull(reason);
         var text = reason.AsSpan().Trim();
+        if (text.Length == reason.Length && text.Length is > 0 and <= ReasonLengthMax && !text.ContainsAnyExceptInRange(' ', '~'))
+            return new ModuleResult(default, reason);
         var line = new System.Text.StringBuilder();
         // Enumerating runes replaces an unpaired surrogate, including one that the cut leaves behind.
         foreach (var rune in (text.Length > ReasonLengthMax ? text[..(ReasonLengthMax - 3)] : text).EnumerateRunes())

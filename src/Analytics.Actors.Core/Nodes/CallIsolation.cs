@@ -115,12 +115,15 @@ internal sealed class CallIsolation(SortedList<ShardId, ShardSlot> slots, bool i
         {
             shard.Calls.DropUndispatched();
         }
-        else if (shard == current && calls.FindIndex(call => shard.Calls.IsIsolated(call.Id)) is >= 0 and var index)
+        else if (shard == current && IndexOfIsolated(shard) is >= 0 and var index)
         {
             effects.Add(new BeginCall(calls[index]));
             calls.RemoveAt(index);
         }
     }
+
+    // A separate method, because the closure would otherwise be allocated by every dispatch.
+    private static int IndexOfIsolated(Shard shard) => shard.Outputs.Calls.FindIndex(call => shard.Calls.IsIsolated(call.Id));
 
     private Shard? FindSuspect()
     {

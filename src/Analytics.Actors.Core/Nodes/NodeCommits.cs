@@ -29,6 +29,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // With more pending calls, outcomes are still arriving, and a commit would soon be followed by another.
     private const int DrainedCallsMax = 64;
 
+    private readonly HashSet<TopicPartition> sampledPartitions = [];
     private IReadOnlyList<ShardCheckpoint>? inFlight;
 
     // Why the last commit failed. Each reason is logged once, because the store may be unavailable for hours.
@@ -128,7 +129,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
             (mayDrain, largePauseEndMs) = (lastMs >= largePauseEndMs, nowMs + largePauseMs);
         lastMs = nowMs;
-        List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = [];
+        List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = new(checkpoints.Count);
         foreach (var (checkpoint, outcome) in TakeInFlight().Zip(outcomes))
             if (SlotOf(checkpoint) is { } slot) running.Add((slot, checkpoint.Number, outcome));
         return running;
@@ -176,18 +177,28 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         return true;
     }
 
-    private static int PartitionsOf(IReadOnlyList<ShardCheckpoint> checkpoints) =>
-        checkpoints.SelectMany(checkpoint => checkpoint.OutboxAdded).Take(OutputsSampled).Select(entry => entry.Destination)
-            .Where(destination => !MessageChannel.Is(destination)).Distinct().Count();
+    private int PartitionsOf(IReadOnlyList<ShardCheckpoint> checkpoints)
+    {
+        sampledPartitions.Clear();
+        for (int shard = 0, sampled = 0; shard < checkpoints.Count; shard++)
+        {
+            var added = checkpoints[shard].OutboxAdded;
+            for (var index = 0; index < added.Count && sampled < OutputsSampled; index++, sampled++)
+                if (!MessageChannel.Is(added[index].Destination)) sampledPartitions.Add(added[index].Destination);
+        }
+
+        return sampledPartitions.Count;
+    }
 
     private static long PauseAfter(IReadOnlyList<ShardCheckpoint> checkpoints, long tookMs)
     {
         long again = 0, left = 0;
         foreach (var checkpoint in checkpoints)
         {
-            foreach (var entry in checkpoint.OutboxAdded) left += RowBytes + entry.Value.Length;
-            foreach (var entity in checkpoint.Entities)
-                if (entity.Kind is EntityKind.Window or EntityKind.Station) again += RowBytes + (entity.State?.Length ?? 0);
+            var (added, entities) = (checkpoint.OutboxAdded, checkpoint.Entities);
+            for (var index = 0; index < added.Count; index++) left += RowBytes + added[index].Value.Length;
+            for (var index = 0; index < entities.Count; index++)
+                if (entities[index].Kind is EntityKind.Window or EntityKind.Station) again += RowBytes + (entities[index].State?.Length ?? 0);
         }
 
         if (again < LargeCommitBytes) return 0;

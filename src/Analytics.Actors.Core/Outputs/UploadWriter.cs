@@ -98,7 +98,8 @@ internal static class UploadWriter
         else json.AddString(version);
     }
 
-    private static void WriteItem(string station, ReadOnlyMemory<byte> result, PooledBuffer to)
+    /// <summary>Appends the bytes that <see cref="Item"/> returns.</summary>
+    public static void WriteItem(string station, ReadOnlyMemory<byte> result, PooledBuffer to)
     {
         var members = Fields(result.Span);
         // A field name with escape sequences would not match the byte search.

@@ -9,13 +9,17 @@ using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Routing;
 
-/// <summary>Assigns the records of one topic to the batches of the modules that they trigger: one batch per record, or one per event-time window.</summary>
+/// <summary>
+/// Assigns the records of one topic to the batches of the modules that they trigger: one batch per record, or one per event-time window. Not
+/// thread-safe.
+/// </summary>
 internal sealed class TopicBatches
 {
     private readonly List<ModuleConfiguration> byRecord, byWindow;
     private readonly FieldLocator? time;
     private readonly ShardSettings settings;
     private readonly LocalClock clock;
+    private RecordBatches? current;
 
     /// <param name="topics">The declarations that receive items of the same record. The first one with a window batch provides the event time.</param>
     public TopicBatches(IReadOnlyList<TopicConfiguration> topics, ShardSettings settings)
@@ -34,20 +38,34 @@ internal sealed class TopicBatches
         ? pipeline.Plans.Of(topic.Name).Steps.Select(member => member.Module).Where(module => module.Batch.Kind != BatchKind.None)
         : [];
 
-    /// <summary>Begins a record, which announces its batches in <paramref name="into"/>; null where no module gathers.</summary>
+    /// <summary>
+    /// Begins a record, which announces its batches in <paramref name="into"/>. Returns null if no module batches the topic. The returned object is
+    /// valid until the next call.
+    /// </summary>
     public RecordBatches? Begin(in LogRecord record, int incarnation, RoutedRecord into) =>
-        byRecord.Count + byWindow.Count == 0 ? null : new RecordBatches(this, record, incarnation, into);
+        byRecord.Count + byWindow.Count == 0 ? null : (current ??= new RecordBatches(this)).Begin(record, incarnation, into);
 
     /// <summary>Collects the batch manifests of one record, one station event at a time.</summary>
-    internal sealed class RecordBatches(TopicBatches topic, LogRecord record, int incarnation, RoutedRecord into)
+    internal sealed class RecordBatches(TopicBatches topic)
     {
-        private Dictionary<(string Module, long StartMs), (WindowAddition Addition, string BatchId)>? windows;
-        private readonly string batchId = topic.byRecord.Count == 0 ? "" : record.Origin is { Length: > 0 } origin
-            ? $"{record.Partition.Topic}:{origin}"
-            : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{record.Partition.Topic}:{record.Partition.Partition}:{record.Offset}");
+        private readonly Dictionary<(string Module, long StartMs), (WindowAddition Addition, string BatchId)> windows = [];
+        private (TopicPartition Partition, long Offset, string? Origin) record;
+        private RoutedRecord into = null!;
+        private string batchId = "";
         private SmallList<string> stations;
-        private readonly long recordMs = RecordTimestamp.Read(record.TimestampMs);
-        private long timeMs;
+        private int incarnation;
+        private long recordMs, timeMs;
+
+        internal RecordBatches Begin(in LogRecord next, int nextIncarnation, RoutedRecord destination)
+        {
+            (record, incarnation, into) = ((next.Partition, next.Offset, next.Origin), nextIncarnation, destination);
+            (stations, recordMs) = (default, RecordTimestamp.Read(next.TimestampMs));
+            windows.Clear();
+            batchId = topic.byRecord.Count == 0 ? "" : next.Origin is { Length: > 0 } origin
+                ? $"{next.Partition.Topic}:{origin}"
+                : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{next.Partition.Topic}:{next.Partition.Partition}:{next.Offset}");
+            return this;
+        }
 
         /// <summary>True if the record alone determines the event-time windows of the station event. Always true if no module batches by window.</summary>
         public bool CanAdd(ReadOnlySpan<ReadOnlyMemory<byte>> items)
@@ -99,7 +117,6 @@ internal sealed class TopicBatches
 
         private (WindowAddition Addition, string BatchId) WindowOf(string module, long startMs)
         {
-            windows ??= [];
             if (windows.TryGetValue((module, startMs), out var known)) return known;
             var added = (Addition: new WindowAddition { Module = module, StartMs = startMs }, EventWindow.BatchId(record.Partition.Topic, startMs));
             windows.Add((module, startMs), added);

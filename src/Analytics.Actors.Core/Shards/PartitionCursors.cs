@@ -60,7 +60,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     public void Restore(TopicPartition partition, long until) => readUntil[partition] = Math.Max(until, readUntil.GetValueOrDefault(partition));
 
     /// <summary>The partitions whose position was set back, for a checkpoint.</summary>
-    public IEnumerable<RewoundPartition> SaveRewound() =>
+    public IEnumerable<RewoundPartition> SaveRewound() => readUntil.Count == 0 ? [] :
         readUntil.Select(pair => new RewoundPartition { Topic = pair.Key.Topic, Partition = pair.Key.Partition, ReadUntil = pair.Value });
 
     /// <summary>The shard is reading this record again, because an operator set the position back.</summary>

@@ -15,11 +15,17 @@ internal static class SavedFragments
     {
         saved.Json = fragment.Saved;
         if (fragment.FilledPeriods is { } filled) saved.FilledPeriods = filled;
-        if (forecast?.Topic != saved.Topic || fragment.FindMeasured(forecast.Of) is not { } series) return;
-        saved.Measured = new MeasuredSeriesState { Name = forecast.Of, PeriodMs = series.PeriodMs, NewestMs = series.NewestMs };
-        saved.Measured.NextStartMs = series.NextStartMs;
-        saved.Measured.Values.Capacity = series.Count;
-        for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs) saved.Measured.Values.Add(series.At(periodMs));
+        saved.Measured = MeasuredOf(fragment, saved.Topic, forecast);
+    }
+
+    /// <summary>Returns the measured values that score the module's forecast, or null if the topic does not provide them.</summary>
+    public static MeasuredSeriesState? MeasuredOf(InputFragment fragment, string topic, ForecastConfiguration? forecast)
+    {
+        if (forecast?.Topic != topic || fragment.FindMeasured(forecast.Of) is not { } series) return null;
+        var saved = new MeasuredSeriesState { Name = forecast.Of, PeriodMs = series.PeriodMs, NewestMs = series.NewestMs, NextStartMs = series.NextStartMs };
+        saved.Values.Capacity = series.Count;
+        for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs) saved.Values.Add(series.At(periodMs));
+        return saved;
     }
 
     public static InputFragment? Load(CapturedTopic saved)

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Shards;
@@ -16,6 +17,8 @@ internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations, PartitionCursors logs,
     BatchRegister batches, DedupOffsets marks, MessageReceiver receiver, Deduplicator repeats, ShardScores scores)
 {
+    private readonly StateWriter writer = new();
+
     /// <summary>Fills what is new with what a takeover read.</summary>
     public void Load(RecoveredShard recovered)
     {
@@ -46,27 +49,35 @@ internal sealed class ShardRecovery(
         foreach (var batch in BatchStateMessage.Load(recovered.Entities.Where(entity => entity.Kind == EntityKind.Batch))) batches.Restore(batch);
     }
 
+    /// <summary>Serializes a <see cref="ShardState"/>. Every checkpoint contains one, so its many destinations are written without message objects.</summary>
     public byte[] Save()
     {
-        var state = new ShardState
+        Write(ShardState.ScoresFieldNumber, scores.Save());
+        Write(ShardState.RewoundFieldNumber, logs.SaveRewound());
+        writer.Number(ShardState.ToldBeforeFieldNumber, receiver.ReshardSequence);
+        writer.Number(ShardState.LastToldFieldNumber, outputs.Outbox.LastMessageSequence);
+        writer.Number(ShardState.LastLetterMsFieldNumber, outputs.DeadLetters.LastTimeMs);
+        writer.Number(ShardState.LastLetterFieldNumber, outputs.DeadLetters.LastNumber);
+        Write(ShardState.WindowClocksFieldNumber, batches.SaveClocks());
+        writer.Number(ShardState.StationsFieldNumber, stations.Count);
+        writer.Number(ShardState.LateAnswersFieldNumber, batches.LateOutcomes);
+        writer.Number(ShardState.MissingRecordsFieldNumber, repeats.MissingRecords);
+        for (var index = outputs.Outbox.PartitionCount - 1; index >= 0; index--)
         {
-            NextTrigger = calls.NextTriggerId,
-            MissingRecords = repeats.MissingRecords,
-            LateAnswers = batches.LateOutcomes,
-            LastLetter = outputs.DeadLetters.LastNumber,
-            LastLetterMs = outputs.DeadLetters.LastTimeMs,
-            LastTold = outputs.Outbox.LastMessageSequence,
-            ToldBefore = receiver.ReshardSequence,
-            Stations = stations.Count,
-        };
-        state.WindowClocks.AddRange(batches.SaveClocks());
-        state.Scores.AddRange(scores.Save());
-        state.Rewound.AddRange(logs.SaveRewound());
-        foreach (var (destination, next) in outputs.Outbox.NextSequences)
-        {
-            state.Destinations.Add(new DestinationState { Topic = destination.Topic, Partition = destination.Partition, NextSequence = next });
+            var (mark, (destination, next)) = (writer.Length, outputs.Outbox.NextSequenceAt(index));
+            writer.Number(DestinationState.NextSequenceFieldNumber, next);
+            writer.Number(DestinationState.PartitionFieldNumber, destination.Partition);
+            writer.Text(DestinationState.TopicFieldNumber, destination.Topic);
+            writer.Close(ShardState.DestinationsFieldNumber, mark);
         }
 
-        return state.ToByteArray();
+        writer.Number(ShardState.NextTriggerFieldNumber, calls.NextTriggerId);
+        return writer.Take();
+    }
+
+    private void Write(int field, IEnumerable<IMessage> messages)
+    {
+        var all = messages.ToArray();
+        for (var index = all.Length - 1; index >= 0; index--) writer.Message(field, all[index]);
     }
 }

@@ -61,6 +61,12 @@ internal sealed class StationCommandQueue(ShardStations stations, CallRegister c
 
     public void Committed(long number)
     {
+        if (executed.Count > 0) EndCommitted(number);
+    }
+
+    // A separate method, because the closure would otherwise be allocated by every checkpoint.
+    private void EndCommitted(long number)
+    {
         foreach (var (order, checkpoint) in executed)
         {
             if (checkpoint <= number) ended.Add(new StationCommandEnded(order.Number, StationCommandOutcome.Done));

@@ -3,12 +3,9 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Samples;
-using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Shards;
 
@@ -56,7 +53,7 @@ internal static class StationRows
         if (station.CoreIsDirty || !station.WakeIsSaved)
         {
             station.SavedWakeMs = station.NextDueMs;
-            var state = SaveStation(station).ToByteArray();
+            var state = StationStateWriter.Save(station);
             if (state.Length > 0 || station.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
             station.WasSaved = state.Length > 0;
         }
@@ -159,93 +156,6 @@ internal static class StationRows
         : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State).FirstOrDefault();
 
     private static string TopicOf(EntityState row) => NameOf(row.Key).ToString();
-
-    private static StationState SaveStation(Station station)
-    {
-        var state = new StationState();
-        foreach (var queue in station.Queues.All)
-        {
-            if (queue.Count == 0) continue;
-            var forecast = station.Context.Modules.GetValueOrDefault(queue.Name)?.Forecast;
-            foreach (var trigger in queue.All) state.Triggers.Add(SaveTrigger(trigger, forecast));
-        }
-
-        foreach (var seconds in station.WaitingForSecond.All)
-        {
-            foreach (var (second, waiting) in seconds)
-            {
-                var message = new WaitingSecond { Topic = seconds.Name, Second = second };
-                foreach (var (module, debt) in waiting)
-                {
-                    message.Batches.Add(new WaitingBatch { Module = module, Batch = BatchStateMessage.ToMessage(debt) });
-                }
-
-                state.Waiting.Add(message);
-            }
-        }
-
-        foreach (var (module, due) in station.Intervals.All) state.Intervals.Add(new IntervalState { Module = module, DueMs = due });
-        state.WakeMs = station.SavedWakeMs ?? 0;
-        state.Paused = station.IsPaused;
-        if (station.States is { ExpiresMs: not DueTimes.Never } states) state.StatesExpireMs = states.ExpiresMs;
-        return state;
-    }
-
-    private static TriggerState SaveTrigger(Trigger trigger, ForecastConfiguration? forecast)
-    {
-        var state = new TriggerState
-        {
-            Id = trigger.Id,
-            Module = trigger.Module,
-            Attempts = trigger.Attempts,
-            Failures = trigger.Failures,
-            IncompleteDueMs = trigger.IncompleteDueMs ?? 0,
-            CapturedMs = trigger.Captured?.TimeMs ?? 0,
-            Unasked = !trigger.IsRequested,
-            OfWave = trigger.IsPlanned,
-            RecordMs = trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0,
-        };
-        if (trigger.IsAwaiting) state.Awaits.AddRange(trigger.Awaits);
-        foreach (var debt in trigger.Batches) state.Batches.Add(BatchStateMessage.ToMessage(debt));
-        if (trigger.Captured is { } captured)
-        {
-            foreach (var topic in captured.Topics) state.Topics.Add(SaveCaptured(topic, forecast));
-        }
-        else
-        {
-            foreach (var pinned in trigger.Pinned) state.Topics.Add(SaveCaptured(pinned, forecast));
-        }
-
-        if (trigger.Span is { } span) (state.SpanStartMs, state.SpanEndMs, state.SpanRevision) = (span.StartMs, span.EndMs, span.Revision);
-
-        return state;
-    }
-
-    private static Protocol.CapturedTopic SaveCaptured(Stations.CapturedTopic captured, ForecastConfiguration? forecast)
-    {
-        var saved = new Protocol.CapturedTopic
-        {
-            Topic = captured.Topic,
-            Status = (int)captured.Status,
-            Reason = captured.Reason,
-            AgeSeconds = captured.AgeSeconds,
-            Superseded = captured.IsSuperseded,
-            Stale = captured.IsStale,
-            AsOfMs = captured.IsSuperseded ? 0 : captured.Window?.AsOfMs ?? 0,
-        };
-        try
-        {
-            // Some fragments write their JSON only now.
-            if (captured.IsSuperseded && captured.Fragment is { } fragment) SavedFragments.Save(fragment, saved, forecast);
-        }
-        catch (Exception cause)
-        {
-            saved.Status = (int)TopicStatus.Faulted;
-            saved.Reason = $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}";
-        }
-
-        return saved;
-    }
 
     private static void LoadStation(Station station, EntityState row)
     {

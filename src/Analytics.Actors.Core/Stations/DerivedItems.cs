@@ -153,7 +153,7 @@ internal sealed class DerivedItems(PipelineConfiguration pipeline, ShardOutputs 
         }
 
         if (groups.Count > 0 && !actor.IsCounted) StationAppears?.Invoke(actor);
-        if (groups.Count > 0 || !current.Batches.IsEmpty) actor.Apply(CollectionsMarshal.AsSpan(groups), current.PendingBatches(), nowMs);
+        if (groups.Count > 0 || !current.Batches.IsEmpty) actor.Apply(CollectionsMarshal.AsSpan(groups), current, nowMs);
         Array.Clear(items, 0, local.Count);
         local.Clear();
         groups.Clear();

@@ -10,8 +10,7 @@ internal static class Inputs
 {
     /// <summary>Returns the required topics that have no data. An empty list means that the call may start.</summary>
     /// <param name="pinned">See <see cref="Trigger.Pinned"/>.</param>
-    public static IReadOnlyList<string> Missing(
-        Station station, ModuleConfiguration module, CapturedTopic[] pinned, long nowMs)
+    public static IReadOnlyList<string> Missing(Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, long nowMs)
     {
         List<string>? missing = null;
         for (var index = 0; index < module.RequiredTopics.Count; index++)
@@ -60,36 +59,62 @@ internal static class Inputs
 
     /// <summary>Pins the current data of the module's topics for a call that waits for the outputs of other modules.</summary>
     /// <param name="awaited">The calls of those modules.</param>
-    public static CapturedTopic[] PinAll(
-        Station station, ModuleConfiguration module, CapturedTopic[] pinned, in SmallList<Trigger> awaited,
-        long nowMs)
+    public static ArraySegment<CapturedTopic> PinAll(
+        Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, in SmallList<Trigger> awaited, long nowMs)
     {
-        List<CapturedTopic> all = new(module.Topics.Count);
-        foreach (var topic in module.Topics)
+        var (all, count) = (new CapturedTopic[module.Topics.Count], 0);
+        for (var index = 0; index < all.Length; index++)
         {
+            var topic = module.Topics[index];
             if (IsOutputOf(awaited, station.Context.Pipeline.Topics[topic])) continue;
-            if (Find(pinned, topic) is { } brought) all.Add(brought);
+            if (Find(pinned, topic) is { } brought) all[count++] = brought;
             // A missing topic is not pinned, because its data may still arrive.
-            else if (Capture(topic, WindowOf(station, topic), nowMs) is { Status: not TopicStatus.Missing } captured) all.Add(captured);
+            else if (Capture(topic, WindowOf(station, topic), nowMs) is { Status: not TopicStatus.Missing } captured) all[count++] = captured;
         }
 
-        return [.. all];
+        return new ArraySegment<CapturedTopic>(all, 0, count);
     }
 
-    /// <summary>Replaces the pinned data of an output topic with the module's current output.</summary>
+    /// <summary>Pins a module's current output for a trigger that has waited for it. The output becomes the last of the pinned topics.</summary>
     /// <param name="isNew">True if the output was computed for the same cause; false if the previous output is used as stale data.</param>
-    public static CapturedTopic[] PinOutput(
-        Station station, CapturedTopic[] pinned, string output, bool isNew, long nowMs) =>
-        [.. pinned.Where(topic => topic.Topic != output), Capture(output, WindowOf(station, output), nowMs) with { IsStale = !isNew }];
+    public static void PinOutput(Station station, Trigger trigger, string output, bool isNew, long nowMs)
+    {
+        var (topics, count) = (trigger.Pinned.Array!, 0);
+        foreach (ref readonly var topic in trigger.Pinned.AsSpan())
+            if (topic.Topic != output) topics[count++] = topic;
+        // The array of a trigger that was loaded from the store has no spare room.
+        if (count == topics.Length) Array.Resize(ref topics, count + 1);
+        topics[count] = Capture(output, WindowOf(station, output), nowMs) with { IsStale = !isNew };
+        trigger.Pinned = new ArraySegment<CapturedTopic>(topics, 0, count + 1);
+    }
+
+    /// <summary>Returns a copy of the pinned topics with the previous output of a module that is not called for the same cause.</summary>
+    public static CapturedTopic[] WithStaleOutput(Station station, ReadOnlySpan<CapturedTopic> pinned, string output, long nowMs)
+    {
+        var (topics, count) = (new CapturedTopic[Find(pinned, output) is null ? pinned.Length + 1 : pinned.Length], 0);
+        foreach (ref readonly var topic in pinned)
+            if (topic.Topic != output) topics[count++] = topic;
+        topics[count] = Capture(output, WindowOf(station, output), nowMs) with { IsStale = true };
+        return topics;
+    }
 
     /// <summary>
     /// Returns the input with the module's own latest result. That result may be newer than the other topics, because earlier calls finished after
     /// the capture.
     /// </summary>
-    public static CapturedInput WithLastResult(Station station, ModuleConfiguration module, CapturedInput input, long nowMs) => input with
+    public static CapturedInput WithLastResult(Station station, ModuleConfiguration module, CapturedInput input, long nowMs)
     {
-        Topics = [.. input.Topics.Select(topic => topic.Topic == module.OutputTopic ? Capture(topic.Topic, WindowOf(station, topic.Topic), nowMs) : topic)],
-    };
+        for (var index = 0; index < input.Topics.Length; index++)
+        {
+            if (input.Topics[index].Topic != module.OutputTopic) continue;
+            var latest = Capture(module.OutputTopic, WindowOf(station, module.OutputTopic), nowMs);
+            if (latest == input.Topics[index]) continue;
+            input = input with { Topics = [.. input.Topics] };
+            input.Topics[index] = latest;
+        }
+
+        return input;
+    }
 
     private static bool IsOutputOf(in SmallList<Trigger> awaited, TopicConfiguration topic)
     {
@@ -99,7 +124,7 @@ internal static class Inputs
         return false;
     }
 
-    private static CapturedTopic? Find(CapturedTopic[] pinned, string topic)
+    private static CapturedTopic? Find(ReadOnlySpan<CapturedTopic> pinned, string topic)
     {
         for (var index = 0; index < pinned.Length; index++)
             if (pinned[index].Topic == topic) return pinned[index];

@@ -36,6 +36,10 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>All of them, the running one first.</summary>
     public IEnumerable<Trigger> All => (Running is null ? [] : new[] { Running }).Concat(ready ?? []).Concat(waiting ?? []);
 
+    /// <summary>Returns the trigger at a position of <see cref="All"/>.</summary>
+    public Trigger this[int index] =>
+        Running is not null && index-- == 0 ? Running : index < ReadyCount ? ready![index] : waiting![index - ReadyCount];
+
     /// <summary>The newest trigger whose call has not begun: the one that a coalescing module goes on with.</summary>
     public Trigger? Latest => ReadyCount > 0 && ready![^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 

@@ -21,6 +21,9 @@ internal struct NamedItems<T> : IReadOnlyDictionary<string, T>
 
     public readonly T this[string name] => TryGetValue(name, out var item) ? item : throw new KeyNotFoundException($"Item \"{name}\" was not found.");
 
+    /// <summary>Returns the item at a position in insertion order.</summary>
+    public readonly T At(int index) => items![index].Item;
+
     public readonly IEnumerable<string> Keys => items?.Select(item => item.Name) ?? [];
 
     public readonly IEnumerable<T> Values => items?.Select(item => item.Item) ?? [];

@@ -31,9 +31,10 @@ internal sealed partial class Station
     }
 
     /// <summary>Applies the items of several declarations. All windows are updated first, and then each module is triggered once.</summary>
-    /// <param name="pending">The batches that the record has opened.</param>
-    public void Apply(ReadOnlySpan<TopicItems> groups, (string Module, PendingBatch Debt)[] pending, long nowMs)
+    /// <param name="source">The event of the record, which refers to the batches that the record has opened.</param>
+    public void Apply(ReadOnlySpan<TopicItems> groups, in StationEvent source, long nowMs)
     {
+        var pending = Context.Buffers.PendingBatchesOf(source).ToArray();
         var cause = default(TriggerCause);
         var skipReason = "the record did not change a window that triggers the module";
         foreach (ref readonly var group in groups)

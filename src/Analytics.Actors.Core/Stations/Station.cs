@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
@@ -164,11 +165,13 @@ internal sealed partial class Station : ICallOwner
         var window = windows.Of(this, topic);
         if (window is SampleWindow)
         {
-            Apply([new TopicItems(topic, part)], part.PendingBatches(), nowMs);
+            Apply([new TopicItems(topic, part)], part, nowMs);
             return;
         }
 
-        var change = window is SecondsWindow ofSeconds ? ApplyOrders(ofSeconds, part, part.PendingBatches(), nowMs) : ApplyEntries(window, part, nowMs);
+        var change = window is SecondsWindow ofSeconds
+            ? ApplyOrders(ofSeconds, part, Context.Buffers.PendingBatchesOf(part), nowMs)
+            : ApplyEntries(window, part, nowMs);
         NoteApplied(window, part, change, nowMs);
         calls.Advance(this, nowMs);
         intervals.Start(this, part.IsWarm, nowMs);
@@ -331,7 +334,7 @@ internal sealed partial class Station : ICallOwner
     /// <summary>Reports no result to every batch of a station event.</summary>
     public static void ReportNoResult(OutcomeRouter outcomes, string station, in StationEvent part, string reason, long nowMs)
     {
-        foreach (var (module, debt) in part.PendingBatches()) outcomes.Route(station, module, debt, Outcome.Nothing, default, reason, 0, nowMs);
+        foreach (var batch in part.Batches.Span) outcomes.Route(station, batch.Module, part.Pending(batch), Outcome.Nothing, default, reason, 0, nowMs);
     }
 
     // The following members are for the structs that the station consists of.
@@ -348,12 +351,16 @@ internal sealed partial class Station : ICallOwner
     /// <summary>Stores a module's result in the window of its output topic. Returns false if the window does not accept it.</summary>
     internal bool StoreResult(TopicConfiguration output, ReadOnlyMemory<byte> result, long nowMs)
     {
-        ReadOnlyMemory<byte>[] items = [UploadWriter.Item(Id, result)];
+        using var item = new PooledBuffer();
+        UploadWriter.WriteItem(Id, result, item);
+        var items = Context.Buffers.ResultItem;
+        items[0] = item.WrittenMemory;
         var part = new StationEvent(new SourcePartition(output.Name, 0, 0), new EventOffset(-1, 0, 0), nowMs, items, default, default, null);
         var window = windows.Of(this, output);
         var change = windows.Apply(this, window, part, nowMs);
         if (change.Changed) Context.Outputs.ReportStored(Id, output.Name);
         NoteApplied(window, part, change, nowMs);
+        items[0] = default;
         return change.Changed;
     }
 
@@ -370,7 +377,8 @@ internal sealed partial class Station : ICallOwner
     {
         var change = windows.Apply(this, window, part, nowMs);
         if (part.IsWarm) return change;
-        if (change.Changed) calls.Begin(this, window.Context.ExecutionPlan, part.PendingBatches(), [], part.TimestampMs, nowMs, null, part.TraceParent);
+        if (change.Changed)
+            calls.Begin(this, window.Context.ExecutionPlan, Context.Buffers.PendingBatchesOf(part), [], part.TimestampMs, nowMs, null, part.TraceParent);
         else
             ReportNoResult(Context.Outcomes, Id, part, change.Rejected is [var first, ..] ? $"invalid: {first.Reason}" : window.Context.Times.SkipReason,
                 nowMs);
@@ -378,7 +386,7 @@ internal sealed partial class Station : ICallOwner
     }
 
     // Charging orders are grouped by second. Their batches wait until the last of those seconds closes.
-    private WindowChange ApplyOrders(SecondsWindow window, in StationEvent part, (string Module, PendingBatch Debt)[] pending, long nowMs)
+    private WindowChange ApplyOrders(SecondsWindow window, in StationEvent part, ReadOnlySpan<(string Module, PendingBatch Debt)> pending, long nowMs)
     {
         windows.UseClock(this, window.Context);
         SecondsChange change;
@@ -404,7 +412,7 @@ internal sealed partial class Station : ICallOwner
             windows.Touch(window);
             if (pending.Length > 0)
             {
-                seconds.Add(window.Topic.Name, change.Joined[^1], pending);
+                seconds.Add(window.Topic.Name, change.Joined[^1], pending, Context.Buffers);
                 isDirty = true;
             }
         }
@@ -421,6 +429,7 @@ internal sealed partial class Station : ICallOwner
         isDirty |= owed is not null;
         var wave = window.Context.ExecutionPlan;
         calls.Begin(this, wave, CollectionsMarshal.AsSpan(owed), wave.IsEmpty ? [] : [Inputs.Pin(window, closed.Fragment!)], recordMs, nowMs);
+        if (owed is not null) Context.Buffers.Return(owed);
     }
 
     private void CancelSeconds(string? topic, string reason, long nowMs)

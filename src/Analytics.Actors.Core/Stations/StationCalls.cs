@@ -82,7 +82,7 @@ internal struct StationCalls
             foreach (var place in member.WaitsFor)
             {
                 if (begun[place] is { } before && !IsGivenUp(before, nowMs)) awaited.Add(before);
-                else own = Inputs.PinOutput(station, own, members[place].Module.OutputTopic, false, nowMs);
+                else own = Inputs.WithStaleOutput(station, own, members[place].Module.OutputTopic, nowMs);
             }
 
             var trigger = Fire(station, member, awaited, owed, own, nowMs, ownSpan, traceParent);
@@ -371,7 +371,7 @@ internal struct StationCalls
     private static void Capture(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
         trigger.Captured = Inputs.Capture(station, module, trigger, nowMs);
-        trigger.Pinned = [];
+        trigger.Pinned = ArraySegment<CapturedTopic>.Empty;
         trigger.IncompleteDueMs = null;
         station.CoreIsDirty = true;
     }
@@ -431,7 +431,7 @@ internal struct StationCalls
             if (!trigger.Awaits.Remove(answered.Id)) continue;
             var reader = context.Modules[trigger.Module];
             trigger.IsRequested |= isNew && context.Pipeline.Triggers(output.Name, reader);
-            trigger.Pinned = Inputs.PinOutput(station, trigger.Pinned, output.Name, isNew, nowMs);
+            Inputs.PinOutput(station, trigger, output.Name, isNew, nowMs);
             if (trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, answered, alone) is { } batch)
             {
                 context.Outcomes.OpenLocalBatch(reader.Name, batch, station.Id, false, nowMs);

@@ -52,6 +52,7 @@ internal sealed class StationContext
     public GlobalWindows Globals { get; }
     public ISourceProgress Progress { get; }
     public DerivedItems Derived { get; }
+    public StationBuffers Buffers { get; } = new();
 
     /// <summary>True if the pipeline has a lookup or an OCPP view, so that an actor can be a device.</summary>
     public bool HasDevices { get; }

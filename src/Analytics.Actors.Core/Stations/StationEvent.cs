@@ -27,24 +27,14 @@ internal readonly record struct StationEvent(
     /// <summary>Returns the index in the record of an item of this event.</summary>
     public int IndexOf(int item) => ItemIndexes.Length > 0 ? ItemIndexes.Span[item] : Place.Index + item;
 
-    /// <summary>Returns the batches that wait for an outcome of this event, with their modules.</summary>
-    public (string Module, PendingBatch Debt)[] PendingBatches()
-    {
-        if (Batches.Length == 0) return [];
-        var owed = new (string, PendingBatch)[Batches.Length];
-        for (var index = 0; index < owed.Length; index++)
+    /// <summary>Returns one of the batches that wait for an outcome of this event.</summary>
+    public PendingBatch Pending(BatchReference batch) =>
+        new(batch.BatchId, Source, Place.Offset, batch.HasWindowStartMs ? batch.WindowStartMs : null, batch.Home)
         {
-            var batch = Batches.Span[index];
-            owed[index] = (batch.Module, new PendingBatch(batch.BatchId, Source, Place.Offset, batch.HasWindowStartMs ? batch.WindowStartMs : null, batch.Home)
-            {
-                TraceParent = TraceParent,
-                IsReprocessed = IsReprocessed,
-                RecordMs = TimestampMs,
-            });
-        }
-
-        return owed;
-    }
+            TraceParent = TraceParent,
+            IsReprocessed = IsReprocessed,
+            RecordMs = TimestampMs,
+        };
 
     /// <summary>
     /// Creates a dead letter for an item of the event. For a replayed record, it refers to the original source record and to the replayed dead

@@ -98,8 +98,8 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     private long PendingOrigin(Station station)
     {
         if (!station.Queues.TryGetValue(Module, out var queue) || queue.Count == 0) return long.MaxValue;
-        foreach (var trigger in queue.All)
-            if (BasisOf(forecast, trigger) is { } basis) return ForecastLedger.OriginOf(basis);
+        for (var index = 0; index < queue.Count; index++)
+            if (BasisOf(forecast, queue[index]) is { } basis) return ForecastLedger.OriginOf(basis);
         return long.MaxValue;
     }
 

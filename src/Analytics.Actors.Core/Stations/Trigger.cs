@@ -74,9 +74,11 @@ internal sealed class Trigger(long id, string module)
     public CapturedInput? Captured { get; set; }
 
     /// <summary>
-    /// Topics whose data the trigger itself brings (a closed second of orders, the entries of a span); kept while other topics are still missing.
+    /// The topics whose data is fixed before the input is captured: a closed second of orders, the entries of an event-time window, or all topics
+    /// while the trigger waits for outputs. Triggers of one cause may share the array. A trigger that waits for outputs owns its array, which has
+    /// room for those outputs and is changed in place.
     /// </summary>
-    public CapturedTopic[] Pinned { get; set; } = [];
+    public ArraySegment<CapturedTopic> Pinned { get; set; } = ArraySegment<CapturedTopic>.Empty;
 
     /// <summary>
     /// The event-time window of this call, or null if the module's trigger is not a <c>window</c>. In the JSON form, this is the field
@@ -96,110 +98,4 @@ internal sealed class Trigger(long id, string module)
 
     /// <summary>Adds the trace context of a record that triggered the call.</summary>
     public void AddTrace(string? traceParent) => traces.Add(traceParent);
-}
-
-/// <summary>The status of a topic in a captured input. The numbers are persisted and must not change.</summary>
-internal enum TopicStatus
-{
-    Missing = 0,
-    Available = 1,
-
-    /// <summary>The window's data does not fit the shape. The module is called, and its input lists the topic as failed.</summary>
-    Failed = 2,
-
-    /// <summary>Shaping threw an unexpected exception. The call fails.</summary>
-    Faulted = 3,
-}
-
-/// <summary>One topic's data in a captured input. <paramref name="Version"/> is the version of the window that it was shaped from.</summary>
-internal readonly record struct CapturedTopic(
-    string Topic, TopicStatus Status, string Reason, double AgeSeconds, InputFragment? Fragment, TopicWindow? Window, long Version)
-{
-    /// <summary>The window has moved on since: a checkpoint must hold what it gave then.</summary>
-    public bool IsSuperseded => Window is null ? Fragment is not null : Window.Version != Version;
-
-    /// <summary>It is the output of a module that gave no result for what the input is of: that of before.</summary>
-    public bool IsStale { get; init; }
-
-    /// <summary>
-    /// True if the output is stale and there is no previous output either. One that arrives before the call starts is used, but remains stale.
-    /// </summary>
-    public bool MayStillArrive => IsStale && Status == TopicStatus.Missing;
-}
-
-/// <summary>A snapshot of a module's input at trigger time. Its immutable fragments are shared with the windows that created them.</summary>
-internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
-{
-    /// <summary>Of the module's earlier inputs; null: none.</summary>
-    internal FieldOwnersCache? Owners { get; init; }
-
-    public EventSpan? Span { get; init; }
-
-    /// <summary>Topics of which it has nothing, or the output of before.</summary>
-    public IReadOnlyList<string> Without
-    {
-        get
-        {
-            List<string>? without = null;
-            for (var index = 0; index < Topics.Length; index++)
-                if (Topics[index] is { Status: not TopicStatus.Available } or { IsStale: true }) (without ??= []).Add(Topics[index].Topic);
-            return without ?? (IReadOnlyList<string>)[];
-        }
-    }
-
-    /// <summary>The input that the module gets.</summary>
-    /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
-    public ModuleInput ToModuleInput(string station, ReadOnlyMemory<byte> state = default)
-    {
-        var (availableCount, fragmentCount) = (0, 0);
-        foreach (ref readonly var topic in Topics.AsSpan())
-        {
-            if (topic.Status == TopicStatus.Faulted) throw new ShapeException(topic.Reason);
-            if (topic.Status != TopicStatus.Available) continue;
-            availableCount++;
-            if (topic.Fragment is not null) fragmentCount++;
-        }
-
-        var (fragments, available, ages) = (new TopicFragment[fragmentCount], new string[availableCount], new KeyValuePair<string, double>[availableCount]);
-        (availableCount, fragmentCount) = (0, 0);
-        List<string>? missing = null;
-        List<string>? stale = null;
-        List<KeyValuePair<string, string>>? failed = null;
-        List<KeyValuePair<string, int>>? filled = null;
-        foreach (ref readonly var topic in Topics.AsSpan())
-        {
-            switch (topic.Status)
-            {
-                case TopicStatus.Available:
-                    available[availableCount] = topic.Topic;
-                    ages[availableCount++] = KeyValuePair.Create(topic.Topic, topic.AgeSeconds);
-                    if (topic.Fragment is not null) fragments[fragmentCount++] = new TopicFragment(topic.Topic, topic.Fragment);
-                    if (topic.Fragment?.FilledPeriods is { } periods) (filled ??= new(1)).Add(KeyValuePair.Create(topic.Topic, periods));
-                    if (topic.IsStale) (stale ??= []).Add(topic.Topic);
-                    break;
-                case TopicStatus.Failed:
-                    (failed ??= []).Add(KeyValuePair.Create(topic.Topic, topic.Reason));
-                    break;
-                default:
-                    (missing ??= []).Add(topic.Topic);
-                    break;
-            }
-        }
-
-        var owners = Owners?.Of(fragments) ?? new FieldOwners(fragments);
-        return new ModuleInput(
-            station, TimeMs, fragments,
-            new DataQuality
-            {
-                AvailableTopics = available,
-                MissingTopics = missing ?? (IReadOnlyList<string>)[],
-                StaleTopics = stale ?? (IReadOnlyList<string>)[],
-                FailedTopics = failed ?? (IReadOnlyList<KeyValuePair<string, string>>)[],
-                TotalTopics = Topics.Length,
-                AgeSeconds = ages,
-                FilledPeriods = filled ?? (IReadOnlyList<KeyValuePair<string, int>>)[],
-                Overwritten = owners.FindOverwritten(fragments),
-            },
-            owners) { Span = Span, State = state };
-    }
 }

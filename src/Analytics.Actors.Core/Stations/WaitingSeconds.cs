@@ -4,7 +4,7 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>The batches that wait for seconds of one topic to close, keyed by second.</summary>
-internal sealed class WaitingSeconds(string topic) : SortedDictionary<long, List<(string Module, PendingBatch Debt)>>, INamed
+internal sealed class WaitingSeconds(string topic) : SortedList<long, List<(string Module, PendingBatch Debt)>>(capacity: 2), INamed
 {
     public string Name => topic;
 }
@@ -26,14 +26,14 @@ internal struct StationSeconds
         return seconds;
     }
 
-    public void Add(string topic, long second, IReadOnlyList<(string Module, PendingBatch Debt)> owed)
+    public void Add(string topic, long second, ReadOnlySpan<(string Module, PendingBatch Debt)> owed, StationBuffers buffers)
     {
         var seconds = Of(topic);
-        if (!seconds.TryGetValue(second, out var waiting)) seconds.Add(second, waiting = []);
+        if (!seconds.TryGetValue(second, out var waiting)) seconds.Add(second, waiting = buffers.RentList(owed.Length));
         waiting.AddRange(owed);
     }
 
-    /// <summary>A second has closed. Null: nothing waits for any second of the topic.</summary>
+    /// <summary>Removes the batches of a closed second. The caller owns the list. Returns null if no batch waits for any second of the topic.</summary>
     public List<(string Module, PendingBatch Debt)>? Take(string topic, long second)
     {
         if (!topics.TryGetValue(topic, out var seconds)) return null;

@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Buffers.Binary;
+using System.Numerics;
 using System.Text;
 using Google.Protobuf;
 
@@ -32,11 +34,9 @@ internal sealed class StateWriter
 
     public void Varint(ulong value)
     {
-        Span<byte> digits = stackalloc byte[10];
-        var count = 0;
-        for (; value >= 0x80; value >>= 7) digits[count++] = (byte)(value | 0x80);
-        digits[count++] = (byte)value;
-        Raw(digits[..count]);
+        var digits = Reserve((BitOperations.Log2(value) / 7) + 1);
+        for (var index = 0; index < digits.Length - 1; index++, value >>= 7) digits[index] = (byte)(value | 0x80);
+        digits[^1] = (byte)value;
     }
 
     /// <summary>An element of a packed list of sint64.</summary>
@@ -46,6 +46,25 @@ internal sealed class StateWriter
     public void Number(int field, long value)
     {
         if (value != 0) OptionalNumber(field, value);
+    }
+
+    /// <summary>Writes a boolean unless it is false.</summary>
+    public void Flag(int field, bool value) => Number(field, value ? 1 : 0);
+
+    /// <summary>Writes a double unless it is 0.</summary>
+    public void Real(int field, double value)
+    {
+        if (value == 0) return;
+        BinaryPrimitives.WriteDoubleLittleEndian(Reserve(sizeof(double)), value);
+        Tag(field, WireFormat.WireType.Fixed64);
+    }
+
+    /// <summary>Writes a nested message with its generated code.</summary>
+    public void Message(int field, IMessage message)
+    {
+        var mark = Length;
+        message.WriteTo(Reserve(message.CalculateSize()));
+        Close(field, mark);
     }
 
     /// <summary>Writes a number with explicit presence, even if it is 0.</summary>

@@ -151,7 +151,9 @@ internal sealed class WindowContexts(
 {
     private readonly Dictionary<TopicConfiguration, WindowContext> contexts = new(ReferenceEqualityComparer.Instance);
     private readonly ItemPool pool = new();
-    private readonly StateWriter writer = new();
+
+    /// <summary>Serializes the shard's rows, one at a time.</summary>
+    public StateWriter Writer { get; } = new();
 
     /// <summary>The record that the shard is processing.</summary>
     public RecordCursor Cursor { get; } = new();
@@ -159,7 +161,7 @@ internal sealed class WindowContexts(
     public WindowContext Of(TopicConfiguration topic)
     {
         if (!contexts.TryGetValue(topic, out var context))
-            contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, writer)
+            contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, Writer)
         {
             Cursor = Cursor,
             ExecutionPlan = wave?.Invoke(topic) ?? ExecutionPlan.None,

@@ -38,6 +38,9 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
     /// <summary>What was written, until more is.</summary>
     public ReadOnlySpan<byte> Written => bytes.AsSpan(0, length);
 
+    /// <summary>The same bytes as <see cref="Written"/>. They are valid until the buffer is written to, cleared or disposed.</summary>
+    public ReadOnlyMemory<byte> WrittenMemory => bytes.AsMemory(0, length);
+
     public void Clear() => length = 0;
 
     /// <summary>What was written, the caller's own.</summary>

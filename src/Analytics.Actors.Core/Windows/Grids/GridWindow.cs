@@ -115,10 +115,15 @@ internal sealed class GridWindow : TopicWindow
     {
         if (Topic.TtlMs is not { } ttl || grid is null) return false;
         if (EffectiveMs(grid, grid.OldestRowMs) >= nowMs - ttl) return false;
-        var held = grid;
-        grid = Rebuild(held, held.Axis, time => nowMs - EffectiveMs(held, time) <= ttl);
-        MarkChanged();
+        DropOlder(grid, nowMs - ttl);
         return true;
+    }
+
+    // A separate method, because the closure would otherwise be allocated by every call of Expire.
+    private void DropOlder(GridColumns held, long oldestMs)
+    {
+        grid = Rebuild(held, held.Axis, time => EffectiveMs(held, time) >= oldestMs);
+        MarkChanged();
     }
 
     private protected override void Save(StateWriter state)

@@ -12,6 +12,9 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// </summary>
 internal static class FieldsShape
 {
+    // Enough for a tariff with 96 positions and its other fields.
+    private const int SlotsOnStack = 128;
+
     /// <summary>Selected fields of all entries.</summary>
     public static InputFragment? Shape(WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
@@ -40,7 +43,7 @@ internal static class FieldsShape
     public static InputFragment? ShapeTariff(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         var tariff = plan.Topic.Tariff!;
-        var found = Locate(plan, item);
+        var found = Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]);
         var members = new FragmentBuilder(plan, plan.Fields.Length + 1);
         AddFields(plan, item, found, ref members);
         var hasRun = false;
@@ -63,7 +66,7 @@ internal static class FieldsShape
     /// <summary>Writes the selected fields of a payload as one object.</summary>
     public static void WriteObject(WindowPlan plan, ReadOnlyMemory<byte> item, JsonBuilder json)
     {
-        var found = Locate(plan, item);
+        var found = Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]);
         json.StartObject();
         foreach (var field in plan.Fields)
         {
@@ -77,11 +80,11 @@ internal static class FieldsShape
     private static InputFragment? ShapeOne(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         var members = new FragmentBuilder(plan, plan.Fields.Length);
-        AddFields(plan, item, Locate(plan, item), ref members);
+        AddFields(plan, item, Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]), ref members);
         return members.ToFragment();
     }
 
-    private static void AddFields(WindowPlan plan, ReadOnlyMemory<byte> item, JsonSlice[] found, ref FragmentBuilder members)
+    private static void AddFields(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> found, ref FragmentBuilder members)
     {
         foreach (var field in plan.Fields)
         {
@@ -162,7 +165,7 @@ internal static class FieldsShape
         return json.EndList().ToArray();
     }
 
-    private static ReadOnlyMemory<byte> Value(TopicConfiguration topic, FieldPlan field, ReadOnlyMemory<byte> item, JsonSlice[] found)
+    private static ReadOnlyMemory<byte> Value(TopicConfiguration topic, FieldPlan field, ReadOnlyMemory<byte> item, Span<JsonSlice> found)
     {
         var slice = found[field.Slot];
         if (slice.IsPresent && !field.IsIndex) return field.Numbers is null ? slice.Of(item) : ApplyRules(field.Numbers, slice.Of(item));
@@ -197,15 +200,11 @@ internal static class FieldsShape
         return json.EndList().ToArray();
     }
 
-    private static JsonSlice[] Locate(WindowPlan plan, ReadOnlyMemory<byte> item)
+    // Returns the positions of the plan's fields. They are stored in the buffer if it is large enough.
+    private static Span<JsonSlice> Locate(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> buffer)
     {
-        var found = new JsonSlice[plan.Locator.SlotCount];
-        Locate(plan, item, found);
-        return found;
-    }
-
-    private static void Locate(WindowPlan plan, ReadOnlyMemory<byte> item, JsonSlice[] found)
-    {
-        if (!plan.Locator.TryLocate(item.Span, found)) throw new ShapeException("The entry is not valid JSON.");
+        var count = plan.Locator.SlotCount;
+        var found = count <= buffer.Length ? buffer[..count] : new JsonSlice[count];
+        return plan.Locator.TryLocate(item.Span, found) ? found : throw new ShapeException("The entry is not valid JSON.");
     }
 }

@@ -1,16 +1,19 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>Builds JSON from values that are already serialized. The builder inserts commas, and the caller must balance the brackets.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "ToArray returns the buffer. The buffer of an abandoned builder is garbage collected.")]
 internal sealed class JsonBuilder
 {
-    private readonly ArrayBufferWriter<byte> buffer;
+    private readonly PooledBuffer buffer = new();
     private bool needsComma;
 
-    public JsonBuilder(int capacity = 256) => buffer = new ArrayBufferWriter<byte>(capacity);
+    public JsonBuilder(int capacity = 256) => buffer.GetSpan(capacity);
 
     /// <summary>A member name as it is written, with its quotes.</summary>
     public static byte[] Quote(string text) =>
@@ -58,7 +61,11 @@ internal sealed class JsonBuilder
         return this;
     }
 
-    public byte[] ToArray() => buffer.WrittenSpan.ToArray();
+    /// <summary>Returns the JSON, and returns the builder's buffer to the pool. Call this method once, after the last value.</summary>
+    public byte[] ToArray()
+    {
+        using (buffer) return buffer.ToArray();
+    }
 
     private JsonBuilder Open(byte bracket)
     {

@@ -1,0 +1,97 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Windows;
+
+namespace Analytics.Actors.Core.Stations;
+
+/// <summary>The status of a topic in a captured input. The numbers are persisted and must not change.</summary>
+internal enum TopicStatus
+{
+    Missing = 0,
+    Available = 1,
+
+    /// <summary>The window's data does not fit the shape. The module is called, and its input lists the topic as failed.</summary>
+    Failed = 2,
+
+    /// <summary>Shaping threw an unexpected exception. The call fails.</summary>
+    Faulted = 3,
+}
+
+/// <summary>One topic's data in a captured input. <paramref name="Version"/> is the version of the window that it was shaped from.</summary>
+internal readonly record struct CapturedTopic(
+    string Topic, TopicStatus Status, string Reason, double AgeSeconds, InputFragment? Fragment, TopicWindow? Window, long Version)
+{
+    /// <summary>The window has moved on since: a checkpoint must hold what it gave then.</summary>
+    public bool IsSuperseded => Window is null ? Fragment is not null : Window.Version != Version;
+
+    /// <summary>It is the output of a module that gave no result for what the input is of: that of before.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>
+    /// True if the output is stale and there is no previous output either. One that arrives before the call starts is used, but remains stale.
+    /// </summary>
+    public bool MayStillArrive => IsStale && Status == TopicStatus.Missing;
+}
+
+/// <summary>A snapshot of a module's input at trigger time. Its immutable fragments are shared with the windows that created them.</summary>
+internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
+{
+    /// <summary>The values that the inputs of the module share; null for an input that was loaded from the store.</summary>
+    internal FieldOwnersCache? Owners { get; init; }
+
+    public EventSpan? Span { get; init; }
+
+    /// <summary>The topics that have no data, or only the previous output of their module.</summary>
+    public IReadOnlyList<string> Without => NamesOf(static topic => topic.Status != TopicStatus.Available || topic.IsStale);
+
+    /// <summary>Creates the input that the module receives.</summary>
+    /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
+    public ModuleInput ToModuleInput(string station, ReadOnlyMemory<byte> state = default)
+    {
+        var (availableCount, fragmentCount, filledCount) = (0, 0, 0);
+        foreach (ref readonly var topic in Topics.AsSpan())
+        {
+            if (topic.Status == TopicStatus.Faulted) throw new ShapeException(topic.Reason);
+            if (topic.Status != TopicStatus.Available) continue;
+            availableCount++;
+            if (topic.Fragment is not null) fragmentCount++;
+            if (topic.Fragment?.FilledPeriods is not null) filledCount++;
+        }
+
+        var (fragments, ages) = (new TopicFragment[fragmentCount], new KeyValuePair<string, double>[availableCount]);
+        var filled = filledCount == 0 ? [] : new KeyValuePair<string, int>[filledCount];
+        (availableCount, fragmentCount, filledCount) = (0, 0, 0);
+        List<KeyValuePair<string, string>>? failed = null;
+        foreach (ref readonly var topic in Topics.AsSpan())
+        {
+            if (topic.Status == TopicStatus.Failed) (failed ??= []).Add(KeyValuePair.Create(topic.Topic, topic.Reason));
+            if (topic.Status != TopicStatus.Available) continue;
+            ages[availableCount++] = KeyValuePair.Create(topic.Topic, topic.AgeSeconds);
+            if (topic.Fragment is not null) fragments[fragmentCount++] = new TopicFragment(topic.Topic, topic.Fragment);
+            if (topic.Fragment?.FilledPeriods is { } periods) filled[filledCount++] = KeyValuePair.Create(topic.Topic, periods);
+        }
+
+        var owners = Owners?.Of(fragments) ?? new FieldOwners(fragments);
+        return new ModuleInput(
+            station, TimeMs, fragments,
+            new DataQuality
+            {
+                AvailableTopics = NamesOf(static topic => topic.Status == TopicStatus.Available),
+                MissingTopics = NamesOf(static topic => topic.Status is not (TopicStatus.Available or TopicStatus.Failed)),
+                StaleTopics = NamesOf(static topic => topic is { Status: TopicStatus.Available, IsStale: true }),
+                FailedTopics = failed ?? (IReadOnlyList<KeyValuePair<string, string>>)[],
+                TotalTopics = Topics.Length,
+                AgeSeconds = ages,
+                FilledPeriods = filled,
+                Overwritten = owners.FindOverwritten(fragments),
+            },
+            owners) { Span = Span, State = state };
+    }
+
+    private IReadOnlyList<string> NamesOf(Func<CapturedTopic, bool> isListed)
+    {
+        if (Owners?.TopicLists is not { } lists) return [.. Topics.Where(isListed).Select(topic => topic.Topic)];
+        foreach (ref readonly var topic in Topics.AsSpan())
+            if (isListed(topic)) lists.Add(topic.Topic);
+        return lists.Take();
+    }
+}
