@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Configuration;
@@ -13,6 +14,7 @@ using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
+using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -28,7 +30,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private readonly ShardRouter router = new(
         context.Options.Shards,
         // Resharding compares the positions of all shards at one moment, which requires one thread.
-        Math.Min(1, context.Dependencies.AlignsShards ? 1 : context.Options.ExecutorsFor(Environment.ProcessorCount)),
+        context.Dependencies.AlignsShards ? 1 : context.Options.ExecutorsFor(Environment.ProcessorCount),
         context.Options.Limits.MailboxBytes);
 
     /// <summary>Returns the running node. If startup fails or is cancelled, this method releases the components that it has created.</summary>
@@ -54,7 +56,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             await Task.Run(outputs.Prepare, CancellationToken.None).ConfigureAwait(false);
             if (options.Roles.Shard)
             {
-                pool = new ModulePool(context.Modules.Use(pipeline), options.Pools, message => router.Post(message), context.Observer.CallFinished);
+                pool = new ModulePool(context.Modules.Use(pipeline), options.Pools, message => router.Post(message), context.Observer.CallFinished,
+                    areShardsIdle: router.ExecutorCount > 1 ? () => router.IsIdle : null);
                 RequireCodeForResharding(pipeline);
             }
 
@@ -77,7 +80,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
         var watch = new ConfigurationWatcher(settings.Value, versions, parts.Store, router, updater, context.Observer);
         var isolation = new IsolationHub(router.ExecutorCount, (executor, message) => router.MailboxOf(executor).Post(message));
-        var targets = new EffectTargets(parts.Store, outputs, sources?.Consumers, pool, isolation, connections.Membership, watch);
+        var targets = new EffectTargets(parts.Store, outputs, sources?.Hub, pool, isolation, connections.Membership, watch);
         var executors = new ShardExecutors(
             CreateNodeSettings(settings.Value), router, targets, context.Observer, options.NodeId, parts.RebalanceDelay, parts.Time);
         context.Observer.Metrics.Executors.Loads = executors.ReadLoads;
@@ -90,7 +93,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Outputs = outputs,
             Pool = pool,
             Sources = sources,
-            Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Consumers, sources.Opener, () => settings.Value),
+            Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub, sources.Opener, () => settings.Value),
             ConfigurationWatcher = watch,
             Admin = new AdminServices(
                 new ConfigurationService(context, connections, watch, versions),
@@ -98,7 +101,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, parts.Store, parts.Time, context.Logger),
                 new StationService(options, router, parts.Store, parts.Time)),
             History = CreateHistory(),
-            Failure = sources is null ? executors.Completion : Task.WhenAny(executors.Completion, sources.Consumers.Completion).Unwrap(),
+            Failure = sources is null ? executors.Completion : Task.WhenAny(executors.Completion, sources.Hub.Completion).Unwrap(),
         };
     }
 
@@ -106,7 +109,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     {
         node.Executors.Start();
         node.Watchdog.Start();
-        node.Sources?.Opener.Start();
+        node.Sources?.Start();
         node.ConfigurationWatcher.Start();
         if (!parts.AlignsShards) connections.Membership.Extend(node.History);
         // Last, because the cluster assigns shards from here on.
@@ -182,21 +185,32 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private SourceReaders CreateSources(CurrentSettings settings, KafkaClientOptions kafka)
     {
         var group = $"{options.Group}.sources";
-        var mailboxes = new RunMailboxes(router);
         var traces = new RecordTraces(group, options.Telemetry.TraceRatio, router.Runs);
         var schemas = SchemaDecoder.For(kafka, parts.Store as ISchemaVerdictStore, context.Observer.Warn, parts.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), parts.Store, connections.Lookup, versions, router,
             context.Observer, options.NodeId, options.Commit.Interval, parts.Time, parts.AlignsShards);
-        var consumers = new SourceConsumers(kafka, group, opener.SettingsOf, Deliver, opener.Reopen,
-            partition => router.Runs(settings.Value.ReporterOf(partition)), context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas);
-        return new SourceReaders(opener, consumers);
+        var relay = context.Observer.Metrics.Relay;
+        var network = RelaySetup.CreateNetwork(context, connections, settings.Value);
+        var monitor = new StreamMonitor(connections.Lookup.EndsAsync, Received, fallback => relay.FellBack(fallback.Reason.ToString().ToLowerInvariant()));
+        var hub = new SourceHub(new RunMailboxes(router), CreateConsumers, monitor, network, parts.Time);
+        relay.StreamedPartitions = () => hub.StreamedCount;
+        return new SourceReaders(opener, hub, network);
 
-        void Deliver(RunArrived fetched)
+        bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
+
+        SourceConsumers CreateConsumers(Action<RunArrived> take) => new(
+            kafka, group, opener.SettingsOf, fetched =>
+            {
+                traces.Trace(fetched.Run);
+                take(fetched);
+            },
+            opener.Reopen, IsReportedHere, context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas);
+
+        void Received(TopicPartition partition, RoutedRun run)
         {
-            traces.Trace(fetched.Run);
-            var topic = fetched.Run.Partition.Topic;
-            mailboxes.Post(0, fetched);
-            mailboxes.WaitForRoom(topic);
+            traces.Trace(partition, run);
+            if (run is { RecordCount: > 0, Last: { } last } && IsReportedHere(partition))
+                context.Observer.Fetched(partition, run.RecordCount, last.TimestampMs);
         }
     }
 

@@ -6,7 +6,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>Reports the read positions and lag of a node's shards. It serves monitoring only and does not affect processing.</summary>
-internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? streams, SourceOpener? opener, Func<ShardSettings> settings)
+internal sealed class ReadProgress(ShardRouter? shards, SourceHub? streams, SourceOpener? opener, Func<ShardSettings> settings)
 {
     /// <summary>Of a node that has not started: it has read nothing.</summary>
     public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("The node has not started."));

@@ -75,6 +75,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private volatile bool isAnyChanged = true;
     private volatile bool hasOpened;
     private long? committedAt;
+    private SourceHub? hub;
     private Task running = Task.CompletedTask;
 
     public SourceOpener(
@@ -115,7 +116,12 @@ internal sealed class SourceOpener : IAsyncDisposable
     /// <summary>Returns how many offsets of warm history follow this position.</summary>
     public long WarmAfter(TopicPartition partition, long next) => Math.Max(0, (openings.GetValueOrDefault(partition)?.WarmUntil ?? 0) - next);
 
-    public void Start() => running = Task.Run(RunAsync);
+    /// <param name="sources">Receives the partitions that are opened and closed. It is created after this object, because its consumers depend on it.</param>
+    public void Start(SourceHub sources)
+    {
+        hub = sources;
+        running = Task.Run(RunAsync);
+    }
 
     /// <summary>From now on these topics are read, by the rules of this version too.</summary>
     public void Use(ShardSettings newer, IReadOnlyList<SourceTopic> read)
@@ -242,7 +248,9 @@ internal sealed class SourceOpener : IAsyncDisposable
             {
                 unopened.TryRemove(gone, out _);
                 observer.PartitionRead(gone);
-                if (openings.TryRemove(gone, out _)) shards.Post(new SourceClosed(gone));
+                if (!openings.TryRemove(gone, out _)) continue;
+                hub!.Close(gone);
+                shards.Post(new SourceClosed(gone));
             }
 
             foreach (var fit in misfits.Where(partition => !unfit.Contains(partition.Topic) || !shards.Runs(settings.ReporterOf(partition))))
@@ -322,6 +330,8 @@ internal sealed class SourceOpener : IAsyncDisposable
             openings[row.Partition] = opened;
             observer.SourceOpened(opened, known.Row, row, known.IsGrown, gap);
             warmStart.Report(row, known, isFirst: known.Row is not { Next: >= 0 });
+            // The hub must know the opening before an executor asks for its records.
+            hub!.Open(opened);
             shards.Post(new SourceOpened(opened));
         }
     }

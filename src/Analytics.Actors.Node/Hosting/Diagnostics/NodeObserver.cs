@@ -234,10 +234,11 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>One attempt has ended, or its time is up; on the pool's threads.</summary>
     public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome) => Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
 
-    public void Fetched(TopicPartition partition, IReadOnlyList<LogRecord> records)
+    public void Fetched(TopicPartition partition, IReadOnlyList<LogRecord> records) => Fetched(partition, records.Count, records[^1].TimestampMs);
+
+    public void Fetched(TopicPartition partition, int count, long lastTimestampMs)
     {
-        var count = records.Count;
-        Sources.Fetched(partition, count, records[count - 1].TimestampMs);
+        Sources.Fetched(partition, count, lastTimestampMs);
         LastHour.Fetched(time.GetUtcNow().ToUnixTimeMilliseconds(), count);
         Metrics.RecordsFetched(partition.Topic, count);
         logger.RecordsFetched(count, partition.Topic);

@@ -22,11 +22,17 @@ internal sealed class Mailbox<T>(long bytesMax)
     private List<(T Item, long Bytes)> control = [];
     private List<(T Item, long Bytes)> taken = [];
     private long bytes;
-    private bool isClosed;
+    private bool isClosed, isReaderBusy;
 
     public int Count
     {
         get { lock (gate) return control.Count + dataCount; }
+    }
+
+    /// <summary>Whether the mailbox is empty and the reader has called <see cref="EndTurn"/> since it last took items.</summary>
+    public bool IsIdle
+    {
+        get { lock (gate) return isClosed || (!isReaderBusy && control.Count + dataCount == 0); }
     }
 
     public bool HasRoom
@@ -92,7 +98,7 @@ internal sealed class Mailbox<T>(long bytesMax)
         if (atMost > TimeSpan.Zero) hasItems.Wait(atMost);
         lock (gate)
         {
-            (control, taken) = (taken, control);
+            (control, taken, isReaderBusy) = (taken, control, true);
             control.Clear();
             if (!isClosed) hasControl.Reset();
             for (var takenBytes = 0L; takenBytes < dataBytes && turns.TryDequeue(out var waiting);)
@@ -125,6 +131,11 @@ internal sealed class Mailbox<T>(long bytesMax)
             bytes -= itemBytes;
             hasRoom.Set();
         }
+    }
+
+    public void EndTurn()
+    {
+        lock (gate) isReaderBusy = false;
     }
 
     public void Close()

@@ -21,7 +21,7 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 /// <param name="Sources">Null on a node without the role <c>shard</c>, whose loop only responds to queries.</param>
 /// <param name="Pool">Null on a node without the role <c>shard</c>.</param>
 internal sealed record EffectTargets(
-    ICheckpointStore Store, OutputChannels Outputs, SourceConsumers? Sources, ModulePool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
+    ICheckpointStore Store, OutputChannels Outputs, SourceHub? Sources, ModulePool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
     ConfigurationWatcher Configurations);
 
 /// <summary>
@@ -41,7 +41,7 @@ internal sealed class NodeLoop
     private readonly NodeCore core;
     private readonly ICheckpointStore store;
     private readonly OutputChannels outputs;
-    private readonly SourceConsumers? sources;
+    private readonly SourceHub? sources;
     private readonly ModulePool? pool;
     private readonly IsolationHub isolation;
     private readonly ClusterMembership cluster;
@@ -175,6 +175,8 @@ internal sealed class NodeLoop
                 if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);
                 answersFirst.TurnEnded(forAnswers is not null, batch.Count == 0, core.PendingCalls, NowMs);
                 Settle(mayCommit: !answersFirst.IsInBurst);
+                mailbox.EndTurn();
+                pool?.ShardsIdle();
                 Volatile.Write(ref busyTicks, busyTicks + Stopwatch.GetTimestamp() - woken);
             }
 
@@ -222,7 +224,7 @@ internal sealed class NodeLoop
             hasBegun |= effect is AnnounceShard;
         }
 
-        if (hasBegun && router.AreAllRunning) sources?.TakenOver();
+        if (hasBegun && router.AreAllRunning) sources?.Consumers.TakenOver();
         effects.Clear();
         Dispatch();
     }
@@ -254,15 +256,15 @@ internal sealed class NodeLoop
             case AnnounceShard begins:
                 moves.Begins(begins.Shard);
                 router.ShardStarted(begins.Shard);
+                sources!.Execute(number, begins);
                 break;
             // A message to a shard of any executor of this node bypasses the cluster.
             case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); break;
             case SendMessage send: cluster.Send(send.Message); break;
-            case ReadSource read: sources!.Read(read); break;
-            case PauseSource pause: sources!.Pause(pause); break;
-            case StopSource stop: sources!.Stop(stop); break;
+            case ReadSource or PauseSource or StopSource: sources!.Execute(number, effect); break;
             case AbandonShard abandon:
                 router.ShardStopped(abandon.Shard);
+                sources!.Execute(number, abandon);
                 Dispatch();
                 pool!.Cancel(abandon.Shard, abandon.Epoch);
                 outputs.Abandon(abandon.Shard, abandon.Epoch);

@@ -28,6 +28,9 @@ internal sealed class ShardRouter
 
     public int ExecutorCount => mailboxes.Length;
 
+    /// <summary>Whether no executor is working or has a message waiting.</summary>
+    public bool IsIdle => Array.TrueForAll(mailboxes, static mailbox => mailbox.IsIdle);
+
     /// <inheritdoc cref="ShardPlacement.AreAllRunning"/>
     public bool AreAllRunning
     {
