@@ -26,6 +26,11 @@ public class BenchTests
         + "nothing, vectorized, Python CPU; model, single calls, node CPU; model, single calls, Python CPU; model, vectorized, node CPU; "
         + "model, vectorized, Python CPU", "--stations", "50")]
     [InlineData("restart", "100 stations, first record; 100 stations, all shards; 100 stations, slowest takeover", "--stations", "100")]
+    [InlineData("scale-out", "unkeyed-1, CPU of all nodes; unkeyed-1, node / busiest thread; unkeyed-1, bytes fetched / in topics; "
+        + "unkeyed-2, CPU of all nodes; unkeyed-2, CPU of the busiest node; unkeyed-2, projected speed-up; unkeyed-2, bytes fetched / in topics; "
+        + "keyed-1, CPU of all nodes; keyed-1, node / busiest thread; keyed-1, bytes fetched / in topics; "
+        + "catch-up-1, CPU of all nodes; catch-up-1, node / busiest thread; catch-up-1, bytes fetched / in topics",
+        "--cases", "unkeyed-1,unkeyed-2,keyed-1,catch-up-1", "--records", "2000", "--stations", "50")]
     public async Task A_scenario_counts_every_record_once_and_leaves_nothing_behind(string scenario, string variants, params string[] options)
     {
         using var folder = new TestFolder();

@@ -18,6 +18,7 @@ internal sealed class BenchBroker : IAsyncDisposable
     {
         this.topics = topics;
         Partitions = partitions;
+        IsEmbedded = isEmbedded;
         Raw = new RawLoop(Kafka.BootstrapServers, isEmbedded);
     }
 
@@ -27,6 +28,8 @@ internal sealed class BenchBroker : IAsyncDisposable
     public int Partitions { get; }
 
     public RawLoop Raw { get; }
+
+    public bool IsEmbedded { get; }
 
     /// <summary>The prefix of the nodes' group names.</summary>
     public string GroupPrefix => topics.GroupPrefix;
@@ -39,6 +42,13 @@ internal sealed class BenchBroker : IAsyncDisposable
 
     /// <summary>Where a key's records are: with its shard, as the topics have as many partitions as there are shards.</summary>
     public int PartitionOf(ReadOnlySpan<byte> key) => Murmur2.Partition(key, Partitions);
+
+    /// <summary>Returns the ports on which the brokers serve clients.</summary>
+    public IReadOnlyCollection<int> Ports()
+    {
+        using var admin = new Confluent.Kafka.AdminClientBuilder(Kafka.ForAdmin()).Build();
+        return [.. admin.GetMetadata(TimeSpan.FromSeconds(60)).Brokers.Select(broker => broker.Port).Distinct()];
+    }
 
     /// <summary>Makes a topic.</summary>
     public async Task<IReadOnlyList<TopicPartition>> AddTopicAsync(string topic, CancellationToken cancellation)

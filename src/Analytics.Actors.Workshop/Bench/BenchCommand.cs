@@ -10,6 +10,7 @@ using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.ScaleOut;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -20,7 +21,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
     {
         var names = new Argument<string[]>("SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
         names.CompletionSources.Add(_ => scenarios.Select(scenario => new System.CommandLine.Completions.CompletionItem(scenario.Name)));
-        var runs = Number("--runs", "Number of runs per variant. The median is reported.", 1, 1_000);
+        var runs = Number("--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for scale-out]", 1, 1_000);
         var records = Number("--records", "Number of records per run. [default: depends on the scenario]", 1_000, 100_000_000);
         var stations = Number("--stations", "Maximum number of stations. [default: depends on the scenario]", 1, 10_000_000);
         var seconds = Number("--seconds", "Duration of a timed run, in seconds. [default: depends on the scenario]", 1, 86_400);
@@ -40,12 +41,22 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database that the \"history\" scenario measures in a temporary schema. [default: SQLite only]", HelpName = "URL",
+            Description = "PostgreSQL database in which the \"history\" and \"scale-out\" scenarios use a temporary schema. [default: SQLite only]",
+            HelpName = "URL",
         };
+        var cases = new Option<string>("--cases")
+        {
+            Description = $"Comma-separated cases of the \"scale-out\" scenario: {ScaleOutCase.Names}. [default: all]", HelpName = "LIST",
+        };
+        var build = new Option<FileInfo>("--node-build")
+        {
+            Description = "Another build of analytics-workshop (executable or DLL) that runs the nodes of the \"scale-out\" scenario.", HelpName = "FILE",
+        };
+        build.AcceptExistingOnly();
         var list = new Option<bool>("--list") { Description = "List the scenarios without running them." };
         var command = new Command("bench", "Measure performance on this machine, with the plain Kafka client as a baseline.")
         {
-            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program, postgres,
+            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program, postgres, cases, build,
         };
         command.SetAction((parse, cancellation) =>
         {
@@ -59,7 +70,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
 
             var options = new BenchOptions
             {
-                Runs = parse.GetValue(runs) ?? new BenchOptions().Runs,
+                GivenRuns = parse.GetValue(runs),
                 WarmUp = !parse.GetValue(cold),
                 Records = parse.GetValue(records),
                 Stations = parse.GetValue(stations),
@@ -67,7 +78,11 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
                 BootstrapServers = parse.GetValue(bootstrap),
                 PostgreSqlUrl = CheckedUrl(parse.GetValue(postgres)),
                 Program = parse.GetValue(program)?.FullName,
+                NodeBuild = parse.GetValue(build)?.FullName,
+                Cases = parse.GetValue(cases),
             };
+            // An unknown case is refused before any scenario has run.
+            _ = ScaleOutCase.Select(options.Cases);
             return RunAsync(
                 Chosen(parse.GetValue(names) ?? []), options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,
                 parse.InvocationConfiguration.Error, cancellation);
@@ -77,6 +92,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
               analytics bench
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
+              analytics bench scale-out --cases unkeyed-1,unkeyed-4 --postgres postgres://bench@localhost/bench
               analytics bench mix scale --json --check > figures.json
             """);
         return command;

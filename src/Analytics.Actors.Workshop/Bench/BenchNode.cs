@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Workshop.Bench.ScaleOut;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -22,14 +23,15 @@ internal sealed record NodeOutcome(
 /// Runs the node under test in a separate process with default settings, a new SQLite file in a temporary folder and a new consumer group. The node
 /// consumes its topics from the beginning. For an embedded broker, only the fetch wait and the session timeout are shortened.
 /// </summary>
-internal sealed partial class BenchNode : IAsyncDisposable
+/// <param name="launch">Starts the node's process. Null starts this program.</param>
+internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDisposable
 {
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(90), StopLimit = TimeSpan.FromSeconds(60), StallTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly HttpClient http = new() { Timeout = TimeSpan.FromSeconds(30) };
     private readonly string folder = Directory.CreateTempSubdirectory("analytics-bench-").FullName;
-    private BenchProcess process = NewProcess();
+    private BenchProcess process = (launch ?? new NodeLaunch()).Start();
     private string file = "";
     private Uri address = new("http://127.0.0.1/");
     private int groups;
@@ -49,6 +51,13 @@ internal sealed partial class BenchNode : IAsyncDisposable
     {
         var group = string.Create(CultureInfo.InvariantCulture, $"{broker.GroupPrefix}-{++groups}");
         await broker.AddGroupAsync(group, EndAsync, cancellation).ConfigureAwait(false);
+        await JoinAsync(broker, group, pipeline, settings, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Starts a node of a group whose internal topics exist.</summary>
+    /// <param name="settings">Sections that replace those of the default configuration.</param>
+    public async Task JoinAsync(BenchBroker broker, string group, string pipeline, JsonObject? settings, CancellationToken cancellation)
+    {
         var own = Directory.CreateDirectory(Path.Combine(folder, group)).FullName;
         var pipelineFile = Path.Combine(own, "pipeline.json");
         await File.WriteAllTextAsync(pipelineFile, broker.Translate(pipeline), cancellation).ConfigureAwait(false);
@@ -149,6 +158,12 @@ internal sealed partial class BenchNode : IAsyncDisposable
     {
         var marks = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false))!.AsArray().Select(mark => AppliedChecksum.Of(mark!));
         if (log.Difference(marks) is { Length: > 0 } difference) throw new BenchFailedException(difference);
+        await CheckCountersAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Checks that the node has written no dead letter and has lost no record.</summary>
+    public async Task CheckCountersAsync(CancellationToken cancellation)
+    {
         var counters = await GetAsync("counters?scope=node", cancellation).ConfigureAwait(false);
         if (counters!["dead_letters"]!.AsObject().Count > 0)
             throw new BenchFailedException($"The node wrote dead letters: {counters["dead_letters"]!.ToJsonString()}");
@@ -198,7 +213,7 @@ internal sealed partial class BenchNode : IAsyncDisposable
     {
         await process.KillAsync().ConfigureAwait(false);
         await process.DisposeAsync().ConfigureAwait(false);
-        process = NewProcess();
+        process = (launch ?? new NodeLaunch()).Start();
         hasNode = false;
     }
 
@@ -210,8 +225,8 @@ internal sealed partial class BenchNode : IAsyncDisposable
         Directory.Delete(folder, true);
     }
 
-    // Something went wrong, and its brokers end before it does.
-    private Task EndAsync() => hasNode ? KillAsync() : Task.CompletedTask;
+    /// <summary>Kills the node if it is still running. A node must not outlive its topics, because the brokers would create them again.</summary>
+    public Task EndAsync() => hasNode ? KillAsync() : Task.CompletedTask;
 
     /// <summary>Returns the node's progress counters, or null if the node does not respond.</summary>
     public async Task<NodeProgress?> PollAsync(CancellationToken cancellation)
@@ -224,8 +239,6 @@ internal sealed partial class BenchNode : IAsyncDisposable
     }
 
     private static long Sum(JsonNode? counts) => counts!.AsObject().Sum(count => (long)count.Value!);
-
-    private static BenchProcess NewProcess() => BenchProcess.Start(BenchNodeCommand.Name, SelfLauncher.UntilInputEnds);
 
     [GeneratedRegex(@"http://[0-9.]+:[0-9]+/")]
     private static partial Regex ApiAddress();

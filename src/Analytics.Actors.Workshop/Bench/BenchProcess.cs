@@ -21,7 +21,7 @@ internal sealed class BenchProcess : IAsyncDisposable
     private readonly List<(Predicate<string> IsMeant, TaskCompletionSource<string> Found)> waiting = [];
     private string lastLine = "";
 
-    private BenchProcess(string verb, ProcessStartInfo start)
+    public BenchProcess(string verb, ProcessStartInfo start)
     {
         this.command = verb;
         process = new Process { StartInfo = start };
@@ -61,6 +61,8 @@ internal sealed class BenchProcess : IAsyncDisposable
         }
     }
 
+    public int Id => process.Id;
+
     public bool HasExited => process.HasExited;
 
     public string LastLine => lastLine;
@@ -97,7 +99,8 @@ internal sealed class BenchProcess : IAsyncDisposable
         return seconds;
     }
 
-    private static double ProcessorSecondsOf(string folder)
+    /// <summary>Returns the CPU time of the process or thread that a folder of /proc describes.</summary>
+    public static double ProcessorSecondsOf(string folder)
     {
         // After the name, which may hold anything: state is the third field, utime and stime the 14th and 15th.
         var text = File.ReadAllText($"{folder}/stat");

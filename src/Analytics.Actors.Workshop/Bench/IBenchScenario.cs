@@ -23,7 +23,14 @@ internal interface IBenchScenario
 internal sealed record BenchOptions
 {
     /// <summary>The number of measured runs per variant. The median is reported.</summary>
-    public int Runs { get; init; } = 5;
+    public int Runs
+    {
+        get => GivenRuns ?? 5;
+        init => GivenRuns = value;
+    }
+
+    /// <summary>The number of runs that the user has asked for, for scenarios with another default.</summary>
+    public int? GivenRuns { get; init; }
 
     /// <summary>Whether an unmeasured warm-up run comes first, so that the measured runs use JIT-compiled code.</summary>
     public bool WarmUp { get; init; } = true;
@@ -41,6 +48,12 @@ internal sealed record BenchOptions
 
     /// <summary>The installed program whose startup is measured. Null selects this program, which is JIT-compiled during startup.</summary>
     public string? Program { get; init; }
+
+    /// <summary>Another build of this program that runs the nodes of the scale-out scenario, or null for this program.</summary>
+    public string? NodeBuild { get; init; }
+
+    /// <summary>The comma-separated cases of the scale-out scenario, or null for all cases.</summary>
+    public string? Cases { get; init; }
 
     /// <summary>A PostgreSQL database in which a scenario may create and drop a schema, or null to measure SQLite only.</summary>
     public string? PostgreSqlUrl { get; init; }

@@ -86,7 +86,8 @@ public sealed class BenchCommandTests
         second.Asked.ShouldBeNull();
         third.Asked.ShouldNotBeNull();
         await RunAsync([second], "bench");
-        second.Asked.ShouldBe(new BenchOptions { Runs = 5 });
+        second.Asked.ShouldBe(new BenchOptions());
+        second.Asked!.Runs.ShouldBe(5);
     }
 
     [Fact]

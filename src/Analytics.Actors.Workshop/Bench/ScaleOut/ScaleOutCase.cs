@@ -1,0 +1,34 @@
+using Analytics.Actors.Node.Configuration;
+
+namespace Analytics.Actors.Workshop.Bench.ScaleOut;
+
+/// <summary>One cluster that <c>bench scale-out</c> measures.</summary>
+/// <param name="Family">The cases of one family differ only in their number of nodes.</param>
+/// <param name="Processors">The number of processors that each node assumes, or null for those of the machine.</param>
+/// <param name="IsCatchUp">Whether the records are already in the topics when the nodes start.</param>
+internal sealed record ScaleOutCase(string Family, int Nodes, bool IsKeyed = false, int? Processors = null, bool IsCatchUp = false)
+{
+    public static IReadOnlyList<ScaleOutCase> All { get; } =
+    [
+        new("unkeyed", 1), new("unkeyed", 2), new("unkeyed", 4),
+        new("keyed", 1, IsKeyed: true), new("keyed", 2, IsKeyed: true), new("keyed", 4, IsKeyed: true),
+        new("catch-up", 1, IsCatchUp: true), new("catch-up", 4, IsCatchUp: true),
+        new("threads", 1, Processors: 8),
+    ];
+
+    public static string Names => string.Join(", ", All.Select(one => one.Name));
+
+    public string Name => Processors is null ? $"{Family}-{Nodes}" : Family;
+
+    /// <summary>Selects cases by a comma-separated list of case names and family names. Null selects all cases.</summary>
+    public static IReadOnlyList<ScaleOutCase> Select(string? list)
+    {
+        if (list is null) return All;
+        var names = list.Split(',', StringSplitOptions.TrimEntries);
+        if (names.FirstOrDefault(name => !All.Any(one => one.Matches(name))) is { } unknown)
+            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {Names}.");
+        return [.. All.Where(one => names.Any(one.Matches))];
+    }
+
+    private bool Matches(string name) => name == Name || name == Family;
+}
