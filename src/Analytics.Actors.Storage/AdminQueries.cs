@@ -43,7 +43,7 @@ internal static class AdminQueries
     public static async ValueTask<StoreRenewal> RenewAsync(StoreSession session, bool force)
     {
         await PrepareAsync(session, force, mayForce: true).ConfigureAwait(false);
-        session.Lock("SELECT 1 FROM shard ORDER BY shard FOR UPDATE");
+        await ChangeLogRows.LockAndCompactAllAsync(session).ConfigureAwait(false);
         var (before, _, shardCount) = await ReadStoreAsync(session).ConfigureAwait(false);
         var after = RandomNumberGenerator.GetHexString(12, lowercase: true);
         var shards = await session.ReadAsync(

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Storage.ChangeLog;
 
 namespace Analytics.Actors.Storage;
 
@@ -28,6 +29,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     /// <param name="parallelCommits">The maximum number of checkpoint transactions that may run at the same time.</param>
     protected CheckpointStore(int parallelCommits = 1) => commitQueue = new CommitQueue(parallelCommits, WriteCheckpointsAsync);
 
+    /// <summary>The change logs of the shards that this store has taken over, or null if checkpoints always go to the tables directly.</summary>
+    protected OwnedChangeLogs? ChangeLogs { get; init; }
+
     public async ValueTask<StoreIdentity> OpenAsync(string group, int shardCount, CancellationToken cancellation)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
@@ -44,7 +48,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
             WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner), cancellation).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.TakeoverAfterEpoch);
         // The new epoch is committed, so a previous owner can no longer change the state that is read here.
-        return await ReadAsync(session => ShardReader.ReadAsync(session, shard, epoch, releasedInOrder), cancellation, isSnapshot: true).ConfigureAwait(false);
+        return await ReadAsync(session => RecoverAsync(session, shard, epoch, releasedInOrder), cancellation, isSnapshot: true).ConfigureAwait(false);
     }
 
     public async ValueTask<IReadOnlyList<CheckpointOutcome>> CommitAsync(IReadOnlyList<ShardCheckpoint> checkpoints, CancellationToken cancellation)
@@ -54,13 +58,6 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         foreach (var checkpoint in checkpoints) RequireShard(checkpoint.Shard);
         return await commitQueue.CommitAsync(checkpoints, cancellation).ConfigureAwait(false);
     }
-
-    public ValueTask<IReadOnlyList<EntityState>> ReadEntitiesAsync(
-        ShardId shard, EntityKind kind, IReadOnlyList<string>? keys, CancellationToken cancellation) =>
-        QueryAsync(shard, session => ShardReader.ReadEntitiesAsync(session, shard, kind, keys), cancellation);
-
-    public ValueTask<IReadOnlyList<EntityState>> ReadPageAsync(ShardId shard, EntityKind kind, string? after, int limit, CancellationToken cancellation) =>
-        QueryAsync(shard, session => ShardReader.ReadPageAsync(session, shard, kind, after, limit), cancellation);
 
     public ValueTask<IReadOnlyList<PartitionRow>> UpdateSourcesAsync(IReadOnlyList<PartitionRow> changed, CancellationToken cancellation) =>
         changed.Count == 0 ? QueryAsync(SourceQueries.ReadAsync, cancellation) : ChangeAsync(session => SourceQueries.UpdateAsync(session, changed),
@@ -114,6 +111,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         async session =>
         {
             await AdminQueries.PrepareAsync(session, force: false, mayForce: false).ConfigureAwait(false);
+            await ChangeLogRows.LockAndCompactAllAsync(session).ConfigureAwait(false);
             return work(new ShardRows(session));
         },
         force: null, cancellation).ConfigureAwait(false);
@@ -125,16 +123,45 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     /// <summary>Waits for the operations in progress, then closes the database connections.</summary>
     public abstract ValueTask DisposeAsync();
 
-    private Task<CheckpointOutcome[]> WriteCheckpointsAsync(IReadOnlyList<ShardCheckpoint> checkpoints) => WriteAsync(
-        WriteKind.Checkpoints, session => CheckpointWriter.WriteAsync(session, checkpoints), CancellationToken.None,
-        commits: outcomes => outcomes.Contains(CheckpointOutcome.Committed));
+    private async Task<CheckpointOutcome[]> WriteCheckpointsAsync(IReadOnlyList<ShardCheckpoint> checkpoints)
+    {
+        var writes = ChangeLogs?.Plan(checkpoints) ?? [.. checkpoints.Select(checkpoint => new PlannedWrite(checkpoint, Log: null, IsAppended: false))];
+        CheckpointOutcome[] outcomes;
+        try
+        {
+            outcomes = await WriteAsync(
+                WriteKind.Checkpoints, session => CheckpointWriter.WriteAsync(session, writes, ChangeLogs), CancellationToken.None,
+                commits: found => found.Contains(CheckpointOutcome.Committed)).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            ChangeLogs?.Fail(writes, isRolledBack: failure is StoreUnavailableException);
+            throw;
+        }
+
+        ChangeLogs?.Finish(writes, outcomes);
+        return outcomes;
+    }
+
+    private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedInOrder)
+    {
+        if (ChangeLogs is null) return await ShardReader.ReadAsync(session, shard, epoch, releasedInOrder).ConfigureAwait(false);
+        var (rows, earlierNodes) = (ChangeLogRows.Query(session, shard), MembershipQueries.QueryNodesWithoutChangeLog(session));
+        var stored = await ShardReader.ReadAsync(session, shard, epoch, releasedInOrder).ConfigureAwait(false);
+        ChangeLogFormat.RequireComplete(shard, rows, stored.CheckpointNumber);
+        var changes = ChangeLogFormat.Read(shard, rows);
+        var recovered = changes.ApplyTo(stored);
+        ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;
+        ChangeLogs.TakenOver(recovered, changes);
+        return recovered;
+    }
 
     private async ValueTask<(Epoch Epoch, bool ReleasedInOrder)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner)
     {
         session.Lock("SELECT 1 FROM shard WHERE shard = $1 FOR NO KEY UPDATE", shard.Value);
         var released = session.Query("SELECT released FROM shard WHERE shard = $1", row => row.Boolean(0), shard.Value);
         var epoch = session.Query(
-            "UPDATE shard SET epoch = epoch + 1, owner = $2, released = false WHERE shard = $1 RETURNING epoch",
+            $"UPDATE shard SET {ChangeLogRows.RaiseEpoch}, owner = $2, released = false WHERE shard = $1 RETURNING epoch",
             row => new Epoch(row.Integer(0)), shard.Value, owner);
         // Read last, under the lock on the shard's row, because a store renewal changes every shard row.
         var store = session.Query("SELECT store_id, shard_count FROM store", row => (row.Text(0), (int)row.Integer(1)));

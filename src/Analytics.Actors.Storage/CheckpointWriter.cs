@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.ChangeLog;
 
 namespace Analytics.Actors.Storage;
 
@@ -10,15 +11,23 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal static class CheckpointWriter
 {
-    public static async ValueTask<CheckpointOutcome[]> WriteAsync(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
+    /// <param name="logs">Null if the store uses no change logs.</param>
+    public static async ValueTask<CheckpointOutcome[]> WriteAsync(StoreSession session, PlannedWrite[] writes, OwnedChangeLogs? logs)
     {
-        var outcomes = await PassFencesAsync(session, checkpoints).ConfigureAwait(false);
+        var outcomes = await PassFencesAsync(session, writes).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.CheckpointAfterFence);
-        var passed = checkpoints.Where((_, index) => outcomes[index] == CheckpointOutcome.Committed).ToList();
+        var passedWrites = writes.Where((_, index) => outcomes[index] == CheckpointOutcome.Committed).ToList();
+        var passed = passedWrites.ConvertAll(write => write.Checkpoint);
         try
         {
-            if (passed.Count > 0) WriteRows(session, passed);
+            if (logs is not null) await ChangeLogRows.WriteAsync(session, passedWrites).ConfigureAwait(false);
+            List<ShardCheckpoint> direct = [.. passedWrites.Where(write => !write.IsAppended).Select(write => write.Checkpoint)];
+            if (direct.Count > 0) WriteState(session, direct);
+            if (passed.Count > 0) WritePositionsAndDeadLetters(session, passed);
+            // The next checkpoint of these shards may start a new log, so this is the time to look for nodes that could not read it.
+            var earlierNodes = logs is not null && direct.Count > 0 ? MembershipQueries.QueryNodesWithoutChangeLog(session) : null;
             await session.SendAsync().ConfigureAwait(false);
+            if (earlierNodes is not null) logs!.HasEarlierNodes = earlierNodes.Count > 0;
         }
         catch (RepeatedKeyException repeated)
         {
@@ -27,6 +36,14 @@ internal static class CheckpointWriter
 
         CrashPoint.Reached(CrashPoint.CheckpointBeforeCommit);
         return outcomes;
+    }
+
+    /// <summary>Writes the rows that a change log can hold instead: entities, deduplication offsets and the outbox.</summary>
+    public static void WriteState(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
+    {
+        WriteEntities(session, checkpoints);
+        WriteDedupOffsets(session, checkpoints.SelectMany(checkpoint => checkpoint.DedupOffsets, (checkpoint, mark) => new ShardDedup(checkpoint.Shard, mark)));
+        OutboxRows.Write(session, checkpoints);
     }
 
     public static void WritePositions(StoreSession session, IEnumerable<ShardPosition> positions)
@@ -63,29 +80,34 @@ internal static class CheckpointWriter
     }
 
     /// <summary>
-    /// The shards' rows are locked in the order of their numbers before any is changed: two groups of two nodes that share
-    /// shards (one of them a zombie) would otherwise wait for each other. The change then sees what was committed meanwhile
-    /// (READ COMMITTED: each statement has its own snapshot), and from here on no takeover of these shards gets through
-    /// before the end of the transaction. All other rows of a shard are written only under this lock.
+    /// The shards' rows are locked in the order of their numbers before any is changed. Otherwise, the groups of an owner and a zombie could
+    /// deadlock. Under READ COMMITTED, the update then sees everything that was committed before the lock. The lock blocks every takeover of these
+    /// shards until the transaction ends, and all other rows of a shard are written only under it.
     /// </summary>
-    private static async ValueTask<CheckpointOutcome[]> PassFencesAsync(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
+    private static async ValueTask<CheckpointOutcome[]> PassFencesAsync(StoreSession session, PlannedWrite[] writes)
     {
+        var checkpoints = Array.ConvertAll(writes, write => write.Checkpoint);
         var shards = string.Join(", ", checkpoints.Select(checkpoint => checkpoint.Shard.Value));
         session.Lock($"SELECT 1 FROM shard WHERE shard IN ({shards}) ORDER BY shard FOR NO KEY UPDATE");
         List<ShardId> passed = [];
         var fence = session.QueryEach(
             """
-            UPDATE shard SET checkpoint = $3, state = $4, released = $5
+            UPDATE shard SET checkpoint = $3, state = coalesce($4, state), log_epoch = CASE WHEN $4 IS NULL THEN epoch END, released = $5
             WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1 AND rules <= $6 RETURNING shard
             """,
             row => row.Shard(0), passed);
-        foreach (var checkpoint in checkpoints)
-            fence.Add(checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, checkpoint.ShardState, checkpoint.Release, checkpoint.Version);
+        foreach (var (checkpoint, _, isAppended) in writes)
+        {
+            fence.Add(
+                checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number, isAppended ? null : checkpoint.ShardState, checkpoint.Release,
+                checkpoint.Version);
+        }
+
         await session.SendAsync().ConfigureAwait(false);
         List<ShardId> owned = [];
-        if (passed.Count < checkpoints.Count)
+        if (passed.Count < checkpoints.Length)
         {
-            // Tells an owner whose version is too old from one that is none any more.
+            // Distinguishes an owner whose configuration version is too old from one that has lost the shard.
             var stand = session.QueryEach("SELECT shard FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1", row => row.Shard(0), owned);
             foreach (var checkpoint in checkpoints) stand.Add(checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number);
             await session.SendAsync().ConfigureAwait(false);
@@ -97,13 +119,11 @@ internal static class CheckpointWriter
             : CheckpointOutcome.Fenced)];
     }
 
-    private static void WriteRows(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
+    // Other statements query these tables, so their rows never go to a change log.
+    private static void WritePositionsAndDeadLetters(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
     {
-        WriteEntities(session, checkpoints);
         WritePositions(session, checkpoints.SelectMany(
             checkpoint => checkpoint.Positions, (checkpoint, position) => new ShardPosition(checkpoint.Shard, position)));
-        WriteDedupOffsets(session, checkpoints.SelectMany(checkpoint => checkpoint.DedupOffsets, (checkpoint, mark) => new ShardDedup(checkpoint.Shard, mark)));
-        OutboxRows.Write(session, checkpoints);
         DeadLetters.Add(session, checkpoints.SelectMany(checkpoint => checkpoint.DeadLettersAdded));
         foreach (var checkpoint in checkpoints) DeadLetters.Change(session, checkpoint);
     }
@@ -126,7 +146,7 @@ internal static class CheckpointWriter
         }
     }
 
-    /// <summary>What has this key; a bug of ours is to be found by its message.</summary>
+    /// <summary>Names the output or dead letter with this key. A duplicate key is a bug, and the message must help to find it.</summary>
     private static string NameOf(string key, IReadOnlyList<ShardCheckpoint> checkpoints)
     {
         foreach (var checkpoint in checkpoints)

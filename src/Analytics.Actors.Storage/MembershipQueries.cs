@@ -49,6 +49,10 @@ internal static class MembershipQueries
     public static ValueTask<List<string>> ReadEarlierNodesAsync(StoreSession session) =>
         session.ReadAsync($"SELECT node FROM cluster_node WHERE {Alive(session)} ORDER BY node", row => row.Text(0));
 
+    /// <summary>Queues a query for the running nodes whose release cannot read a change log.</summary>
+    public static List<string> QueryNodesWithoutChangeLog(StoreSession session) =>
+        session.Query($"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.ChangeLog} AND {Alive(session)}", row => row.Text(0));
+
     /// <summary>The condition of a node that has been heard of lately, and has neither ended nor been declared down.</summary>
     private static string Alive(StoreSession session) =>
         $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {NodeRow.VanishedAfterMs}";

@@ -25,7 +25,10 @@ internal sealed partial record Migration(int Number, string Name, string Sql)
     public string Sqlite => Translate(word => word.Sqlite, isSmall => isSmall ? ") STRICT, WITHOUT ROWID" : ") STRICT");
 
     /// <summary>The statements in PostgreSQL's dialect.</summary>
-    public string PostgreSql => Translate(word => word.PostgreSql, _ => ")");
+    public string PostgreSql => Translate(word => word.PostgreSql, _ => ")") + PostgreSqlSuffix;
+
+    /// <summary>Further statements that only PostgreSQL runs.</summary>
+    public string PostgreSqlSuffix { get; init; } = "";
 
     /// <summary>The tables that the migration creates.</summary>
     public IEnumerable<string> Tables => CreatedTable().Matches(Sql).Select(table => table.Groups[1].Value);
@@ -296,6 +299,25 @@ internal static class Migrations
                 ALTER TABLE outbox ADD COLUMN earlier_count Integer NOT NULL DEFAULT 0;
                 ALTER TABLE outbox ADD COLUMN earlier Bytes;
                 """),
+        new(13, "change log",
+            // Adds the log of checkpoints that are not in the tables yet. Running nodes of the previous release keep working: their supported_schema
+            // is 0, and no log is started while such a node is alive. If one appears later, the constraint rejects its takeover of a shard with a log.
+            // Any later migration that raises the epochs must therefore raise log_epoch too.
+            Sql: """
+                CREATE TABLE change_log (
+                    shard       Integer NOT NULL,
+                    checkpoint  Long    NOT NULL,
+                    changes     Bytes   NOT NULL,
+                    PRIMARY KEY (shard, checkpoint)
+                );
+
+                ALTER TABLE shard ADD COLUMN log_epoch Long CONSTRAINT upgrade_this_node_to_read_the_change_log CHECK (log_epoch = epoch);
+                ALTER TABLE cluster_node ADD COLUMN supported_schema Integer NOT NULL DEFAULT 0;
+                """)
+        {
+            // The rows are already compressed, and moving one to the TOAST table would cost more WAL.
+            PostgreSqlSuffix = "ALTER TABLE change_log ALTER COLUMN changes SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160);",
+        },
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>
@@ -306,6 +328,9 @@ internal static class Migrations
 
     /// <summary>The first schema version in which nodes register themselves.</summary>
     public const int ClusterNodes = 6;
+
+    /// <summary>The first schema version with a change log.</summary>
+    public const int ChangeLog = 13;
 
     /// <summary>The schema version that this binary reads and writes.</summary>
     public static int Latest => All[^1].Number;

@@ -15,8 +15,8 @@ internal static class NodeQueries
         session.Add(
             $"""
             INSERT INTO cluster_node (node, session, address, version, roles, state, started_ms, shards, records_per_second, calls_running,
-                cpu_share, memory_bytes, configuration_version, protocol, member, certificate, cluster, has_brokers, seen_ms)
-            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, {session.NowMs})
+                cpu_share, memory_bytes, configuration_version, protocol, member, certificate, cluster, has_brokers, seen_ms, supported_schema)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, {session.NowMs}, {Migrations.Latest})
             ON CONFLICT (node) DO UPDATE SET
                 superseded = CASE WHEN cluster_node.session = excluded.session THEN cluster_node.superseded
                     ELSE substr(cluster_node.session || ' ' || cluster_node.superseded, 1, {SupersededMax}) END,
@@ -24,7 +24,8 @@ internal static class NodeQueries
                 started_ms = excluded.started_ms, shards = excluded.shards, records_per_second = excluded.records_per_second,
                 calls_running = excluded.calls_running, cpu_share = excluded.cpu_share, memory_bytes = excluded.memory_bytes,
                 configuration_version = excluded.configuration_version, protocol = excluded.protocol, member = excluded.member,
-                certificate = excluded.certificate, cluster = excluded.cluster, has_brokers = excluded.has_brokers, seen_ms = excluded.seen_ms
+                certificate = excluded.certificate, cluster = excluded.cluster, has_brokers = excluded.has_brokers, seen_ms = excluded.seen_ms,
+                supported_schema = excluded.supported_schema
             WHERE CASE WHEN cluster_node.session = excluded.session THEN cluster_node.state <> {(int)NodeState.Down}
                 ELSE replace(cluster_node.superseded, excluded.session, '') = cluster_node.superseded END
             """,
@@ -59,7 +60,7 @@ internal static class NodeQueries
         session.Lock("SELECT 1 FROM shard WHERE owner = $1 ORDER BY shard FOR NO KEY UPDATE", node);
         // Released stays as it is: a shard that was not released in order is still one whose calls may have to be counted.
         var fenced = await session.ReadAsync(
-            "UPDATE shard SET epoch = epoch + 1, owner = '' WHERE owner = $1 RETURNING shard", row => row.Shard(0), node).ConfigureAwait(false);
+            $"UPDATE shard SET {ChangeLogRows.RaiseEpoch}, owner = '' WHERE owner = $1 RETURNING shard", row => row.Shard(0), node).ConfigureAwait(false);
         fenced.Sort();
         session.Add($"UPDATE cluster_node SET state = {(int)NodeState.Down} WHERE node = $1 AND state <> {(int)NodeState.Left}", node);
         Append(session, [ClusterEvent.Down(node, by, fenced)]);

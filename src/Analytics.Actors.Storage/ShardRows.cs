@@ -4,15 +4,13 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Storage;
 
 /// <summary>
-/// Gives resharding access to the rows of all shards, inside a transaction while no node runs. Each call blocks the caller's thread until the
-/// database responds.
+/// Gives resharding access to the rows of all shards, inside a transaction that has locked all shards and compacted their change logs. Each call
+/// blocks the caller's thread until the database responds.
 /// </summary>
 internal sealed class ShardRows(StoreSession session) : IShardRows
 {
     public StoredShards Read()
     {
-        // Under the locks of all shards: whoever still believes to own one writes nothing beside this.
-        session.Lock("SELECT 1 FROM shard ORDER BY shard FOR UPDATE");
         var shards = session.Query("SELECT shard, epoch, checkpoint, released, rules, state FROM shard ORDER BY shard", row =>
             new StoredShard(row.Shard(0), new Epoch(row.Integer(1)), row.Integer(2), row.Boolean(3), row.Integer(4), row.Blob(5)));
         var store = session.Query("SELECT consumer_group, shard_count FROM store", row => (Group: row.Text(0), Count: (int)row.Integer(1)));

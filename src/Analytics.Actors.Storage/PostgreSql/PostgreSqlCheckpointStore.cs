@@ -1,6 +1,7 @@
 using System.Data;
 using System.Net.Sockets;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.ChangeLog;
 using Npgsql;
 
 namespace Analytics.Actors.Storage.PostgreSql;
@@ -28,6 +29,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         ArgumentOutOfRangeException.ThrowIfLessThan(this.options.Connections, 2, "Connections");
         others = new SemaphoreSlim(this.options.Connections - 1);
         sessions = new PostgreSqlPool(address, this.options);
+        ChangeLogs = new OwnedChangeLogs(this.options.ChangeLog);
     }
 
     public override async ValueTask BackUpAsync(Stream to, CancellationToken cancellation)
@@ -74,6 +76,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
             await registering.WaitAsync().ConfigureAwait(false);
             for (var i = 1; i < options.Connections; i++) await others.WaitAsync().ConfigureAwait(false);
             await sessions.DisposeAsync().ConfigureAwait(false);
+            ChangeLogs!.Dispose();
             others.Release(options.Connections - 1);
             registering.Release();
         }

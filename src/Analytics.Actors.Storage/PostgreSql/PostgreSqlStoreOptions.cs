@@ -1,3 +1,5 @@
+using Analytics.Actors.Storage.ChangeLog;
+
 namespace Analytics.Actors.Storage.PostgreSql;
 
 /// <summary>The timeouts and the connection limit of a PostgreSQL store. The defaults suit a multi-node cluster.</summary>
@@ -21,4 +23,7 @@ internal sealed record PostgreSqlStoreOptions
 
     /// <summary>Parallel checkpoints may use half of the connections. The other half stays available for loads, takeovers and queries.</summary>
     public int ParallelCommits => Connections / 2;
+
+    /// <summary>The limits at which the change log of a shard is compacted.</summary>
+    public ChangeLogLimits ChangeLog { get; init; } = new();
 }

@@ -73,7 +73,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     [Theory]
     [InlineData("UPDATE shard")]
-    [InlineData("INSERT INTO entity")]
+    [InlineData("INSERT INTO change_log")]
     public async Task A_connection_that_breaks_before_the_commit_leaves_nothing_behind(string statement)
     {
         proxy.When(statement, TcpProxy.Fault.CutBefore);
@@ -85,7 +85,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     [Theory]
     [InlineData("UPDATE shard")]
-    [InlineData("INSERT INTO entity")]
+    [InlineData("INSERT INTO change_log")]
     public async Task A_statement_whose_answer_is_lost_leaves_nothing_behind(string statement)
     {
         proxy.When(statement, TcpProxy.Fault.CutBeforeAnswer);

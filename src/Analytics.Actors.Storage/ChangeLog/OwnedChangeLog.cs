@@ -1,0 +1,135 @@
+using System.Runtime.InteropServices;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+
+namespace Analytics.Actors.Storage.ChangeLog;
+
+/// <summary>
+/// The change log of a shard that this process has taken over: a copy of its committed changes, and the encoder that continues it. One commit at a
+/// time may claim the log. Readers run concurrently and see only committed changes.
+/// </summary>
+internal sealed class OwnedChangeLog : IDisposable
+{
+    // PostgreSQL limits an index entry to about 2,700 bytes, and a character takes up to three.
+    private const int KeyLengthMax = 600;
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<TopicPartition, long> lastSequences = [];
+    private ShardChanges changes;
+    private ChangeLogEncoder? encoder;
+    private long number;
+    private bool isClaimed, isDisposed;
+
+    /// <param name="recovered">The shard's state, including <paramref name="stored"/>.</param>
+    /// <param name="stored">The log that the previous owner left.</param>
+    public OwnedChangeLog(RecoveredShard recovered, ShardChanges stored)
+    {
+        (Epoch, number, changes) = (recovered.Epoch, recovered.CheckpointNumber, stored);
+        NoteSequences(recovered.Outbox);
+    }
+
+    public Epoch Epoch { get; }
+
+    /// <summary>The committed changes. Only the commit that has claimed the log may use this property.</summary>
+    public ShardChanges Changes => changes;
+
+    /// <summary>The encoder of the stored rows. It is null if the log is empty, or if the log cannot be continued and must be compacted.</summary>
+    public ChangeLogEncoder? Encoder => encoder;
+
+    /// <summary>Claims the log for a checkpoint. Returns false if the checkpoint does not follow the last one that this object has seen.</summary>
+    public bool TryClaim(ShardCheckpoint checkpoint)
+    {
+        lock (gate) return !isClaimed && !isDisposed && checkpoint.Epoch == Epoch && checkpoint.Number == number + 1 && (isClaimed = true);
+    }
+
+    /// <summary>
+    /// Returns false if a table might reject one of the checkpoint's rows. Such a checkpoint goes to the tables directly, so that its own commit fails.
+    /// In the log, the row would make every later compaction fail.
+    /// </summary>
+    public bool Accepts(ShardCheckpoint checkpoint)
+    {
+        for (var index = 0; index < checkpoint.Entities.Count; index++)
+            if (checkpoint.Entities[index].Key.Length > KeyLengthMax) return false;
+        if (checkpoint.DedupOffsets.Any(offset => !IsName(offset.Log.Topic, offset.Source))
+            || checkpoint.OutboxRemoved.Any(removed => !IsName(removed.Destination.Topic))) return false;
+        // A failed commit leaves the sequences raised. That only sends its retry to the tables, which a failure does anyway.
+        return NoteSequences(checkpoint.OutboxAdded) && checkpoint.OutboxAdded.All(entry => IsName(entry.Destination.Topic));
+    }
+
+    /// <summary>Creates the encoder of an empty log.</summary>
+    public void Start() => encoder = new ChangeLogEncoder();
+
+    /// <summary>Ends the claim of a checkpoint that has committed.</summary>
+    /// <param name="isAppended">False if the commit has compacted the log and has written the checkpoint to the tables.</param>
+    public void Committed(ShardCheckpoint checkpoint, bool isAppended)
+    {
+        lock (gate)
+        {
+            number = checkpoint.Number;
+            if (isAppended)
+            {
+                changes.Add(checkpoint);
+            }
+            else
+            {
+                NoteSequences(checkpoint.OutboxAdded);
+                if (changes.Count > 0) changes = new ShardChanges();
+            }
+
+            EndClaim(keepsEncoder: isAppended);
+        }
+    }
+
+    /// <summary>Ends the claim of a checkpoint that has not committed. The encoder may have consumed it, so the log cannot be continued.</summary>
+    public void RolledBack()
+    {
+        lock (gate) EndClaim(keepsEncoder: false);
+    }
+
+    /// <summary>Returns the changed entities as of the last commit, and the number of that commit.</summary>
+    public (List<EntityState> Entities, long Number) Read(EntityKind kind, IReadOnlyList<string>? keys)
+    {
+        lock (gate) return (changes.Entities(kind, keys), number);
+    }
+
+    /// <summary>Returns true if a shard row with these values shows that nobody else has written the shard since checkpoint <paramref name="since"/>.</summary>
+    public bool IsOnlyWriter(Epoch epoch, long stored, long since)
+    {
+        lock (gate) return epoch == Epoch && stored >= since && stored <= (isClaimed ? number + 1 : number);
+    }
+
+    /// <summary>Frees the encoder, at the latest when the commit in progress ends.</summary>
+    public void Dispose()
+    {
+        lock (gate)
+        {
+            isDisposed = true;
+            if (!isClaimed) EndClaim(keepsEncoder: false);
+        }
+    }
+
+    private static bool IsName(string topic, string source = "") =>
+        topic.Length + source.Length <= KeyLengthMax && !topic.Contains('\0') && !source.Contains('\0');
+
+    private void EndClaim(bool keepsEncoder)
+    {
+        isClaimed = false;
+        if (keepsEncoder && !isDisposed) return;
+        encoder?.Dispose();
+        encoder = null;
+    }
+
+    // Returns true if every entry has a higher sequence number than all earlier entries of its destination.
+    private bool NoteSequences(IReadOnlyList<OutboxEntry> entries)
+    {
+        var isAscending = true;
+        foreach (var entry in entries)
+        {
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(lastSequences, entry.Destination, out var exists);
+            if (exists && entry.Sequence <= last) isAscending = false;
+            else last = entry.Sequence;
+        }
+
+        return isAscending;
+    }
+}

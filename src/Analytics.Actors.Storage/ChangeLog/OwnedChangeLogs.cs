@@ -1,0 +1,122 @@
+using System.Collections.Concurrent;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+
+namespace Analytics.Actors.Storage.ChangeLog;
+
+/// <summary>
+/// The change logs of the shards that this process owns. It decides for each checkpoint whether the commit appends it to the log, or compacts the log
+/// and writes the checkpoint to the tables. Groups of different shards may commit concurrently.
+/// </summary>
+internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
+{
+    private readonly ConcurrentDictionary<ShardId, OwnedChangeLog> logs = [];
+    private readonly Lock gate = new();
+    private volatile bool hasEarlierNodes;
+
+    /// <summary>True while a node runs that cannot read a change log. That node must be able to take over any shard, so nothing is appended.</summary>
+    public bool HasEarlierNodes { get => hasEarlierNodes; set => hasEarlierNodes = value; }
+
+    public OwnedChangeLog? Find(ShardId shard) => logs.GetValueOrDefault(shard);
+
+    /// <summary>Registers a shard after its takeover, unless a later takeover has finished first.</summary>
+    public void TakenOver(RecoveredShard recovered, ShardChanges stored)
+    {
+        lock (gate)
+        {
+            var previous = Find(recovered.Shard);
+            if (previous?.Epoch.Value > recovered.Epoch.Value) return;
+            logs[recovered.Shard] = new OwnedChangeLog(recovered, stored);
+            previous?.Dispose();
+        }
+    }
+
+    /// <summary>Claims the logs of a group, and plans its writes. The caller must end the claims with <see cref="Finish"/> or <see cref="Fail"/>.</summary>
+    public PlannedWrite[] Plan(IReadOnlyList<ShardCheckpoint> checkpoints)
+    {
+        var writes = new PlannedWrite[checkpoints.Count];
+        var isCompacting = false;
+        for (var index = 0; index < writes.Length; index++)
+        {
+            var checkpoint = checkpoints[index];
+            var log = Find(checkpoint.Shard) is { } found && found.TryClaim(checkpoint) ? found : null;
+            // Results wait for the whole group. Only one of its logs is therefore compacted, and the others may grow to twice their limit.
+            var isAppended = log is not null && MayAppend(log, checkpoint, isCompacting ? 2 : 1);
+            if (isAppended && log!.Encoder is null) log.Start();
+            isCompacting |= !isAppended && log?.Changes.Count > 0;
+            writes[index] = new PlannedWrite(checkpoint, log, isAppended);
+        }
+
+        return writes;
+    }
+
+    /// <summary>Ends the claims of a group whose transaction has ended with these outcomes.</summary>
+    public void Finish(PlannedWrite[] writes, IReadOnlyList<CheckpointOutcome> outcomes)
+    {
+        for (var index = 0; index < writes.Length; index++)
+        {
+            if (writes[index] is not (var checkpoint, { } log, var isAppended)) continue;
+            var isCommitted = outcomes[index] == CheckpointOutcome.Committed;
+            if (isCommitted) log.Committed(checkpoint, isAppended);
+            else log.RolledBack();
+            if (outcomes[index] == CheckpointOutcome.Fenced || (isCommitted && checkpoint.Release)) Forget(checkpoint.Shard, log);
+        }
+    }
+
+    /// <summary>Ends the claims of a group whose commit has thrown an exception.</summary>
+    /// <param name="isRolledBack">False if the transaction may have committed. Only the database then knows the content of the logs.</param>
+    public void Fail(PlannedWrite[] writes, bool isRolledBack)
+    {
+        foreach (var (checkpoint, log, _) in writes)
+        {
+            if (log is null) continue;
+            if (!isRolledBack) Forget(checkpoint.Shard, log);
+            log.RolledBack();
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var (shard, log) in logs) Forget(shard, log);
+    }
+
+    private bool MayAppend(OwnedChangeLog log, ShardCheckpoint checkpoint, int factor)
+    {
+        if (HasEarlierNodes || checkpoint.Release || ShardChanges.BytesOf(checkpoint) > limits.CheckpointBytes) return false;
+        var hasRoom = log.Encoder is { } encoder
+            ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * limits.ChangedBytes
+                && encoder.InputBytes < factor * limits.InputBytes
+            : log.Changes.Count == 0 && (logs.Count <= limits.OpenLogs || logs.Count(other => other.Value.Encoder is not null) < limits.OpenLogs);
+        return hasRoom && log.Accepts(checkpoint);
+    }
+
+    private void Forget(ShardId shard, OwnedChangeLog log)
+    {
+        logs.TryRemove(KeyValuePair.Create(shard, log));
+        log.Dispose();
+    }
+}
+
+/// <summary>Says how a commit writes one checkpoint.</summary>
+/// <param name="Log">The claimed log of the shard, or null if only the database knows the log's content.</param>
+/// <param name="IsAppended">True to append the checkpoint to the log. False to compact the log and write the checkpoint to the tables.</param>
+internal readonly record struct PlannedWrite(ShardCheckpoint Checkpoint, OwnedChangeLog? Log, bool IsAppended);
+
+/// <summary>The limits at which the change log of a shard is compacted.</summary>
+internal sealed record ChangeLogLimits
+{
+    /// <summary>The number of rows that a takeover reads.</summary>
+    public int Checkpoints { get; init; } = 2_000;
+
+    /// <summary>The uncompressed size of the rows that a takeover reads.</summary>
+    public long InputBytes { get; init; } = 4 * 1024 * 1024;
+
+    /// <summary>The size of the net changes. The owner keeps them in memory, and results wait while a compaction writes them.</summary>
+    public long ChangedBytes { get; init; } = 512 * 1024;
+
+    /// <summary>A larger checkpoint goes to the tables directly. It belongs to a backlog, which has few repeated writes and no CPU time to spare.</summary>
+    public long CheckpointBytes { get; init; } = 128 * 1024;
+
+    /// <summary>The number of shards per process that use their log at one time. Each needs an encoder of about 1 MB.</summary>
+    public int OpenLogs { get; init; } = 64;
+}

@@ -1,0 +1,66 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.ChangeLog;
+
+namespace Analytics.Actors.Storage;
+
+/// <summary>
+/// Reads and writes the table <c>change_log</c>. Most rows of a checkpoint are replaced or deleted within seconds, and PostgreSQL writes every version
+/// to its WAL. A small checkpoint is therefore appended to its shard's log as one compressed row. A later commit compacts the log: it writes the net
+/// changes to the tables <c>entity</c>, <c>mark</c> and <c>outbox</c>, and deletes the log.
+/// </summary>
+/// <remarks>A shard's state is the content of those tables and of <c>shard.state</c>, with the log applied. <c>shard.log_epoch</c> is null exactly if
+/// the log is empty.</remarks>
+internal static class ChangeLogRows
+{
+    /// <summary>
+    /// The assignments that raise a shard's epoch. A constraint requires both. An earlier release sets only the epoch, so it cannot take over a shard
+    /// whose log it would ignore.
+    /// </summary>
+    public const string RaiseEpoch = "epoch = epoch + 1, log_epoch = log_epoch + 1";
+
+    /// <summary>Queues a query for the rows of a shard's log, in order.</summary>
+    public static List<ChangeLogRow> Query(StoreSession session, ShardId shard) => session.Query(
+        "SELECT checkpoint, changes FROM change_log WHERE shard = $1 ORDER BY checkpoint", row => new ChangeLogRow(row.Integer(0), row.Blob(1)), shard.Value);
+
+    public static async ValueTask<ShardChanges> ReadAsync(StoreSession session, ShardId shard)
+    {
+        var rows = Query(session, shard);
+        await session.SendAsync().ConfigureAwait(false);
+        return ChangeLogFormat.Read(shard, rows);
+    }
+
+    /// <summary>Appends the checkpoints that are planned for the log, and compacts the logs of the others. All have passed their fences.</summary>
+    public static async ValueTask WriteAsync(StoreSession session, IReadOnlyList<PlannedWrite> writes)
+    {
+        List<ShardChanges> compacted = [];
+        foreach (var (checkpoint, log, isAppended) in writes)
+            if (!isAppended) compacted.Add(log?.Changes ?? await ReadAsync(session, checkpoint.Shard).ConfigureAwait(false));
+        Compact(session, [.. compacted.Where(changes => changes.Count > 0).Select(changes => changes.ToCheckpoint())]);
+
+        var insert = session.Each("INSERT INTO change_log (shard, checkpoint, changes) VALUES ($1, $2, $3)");
+        using var buffer = new MemoryStream();
+        foreach (var (checkpoint, log, isAppended) in writes)
+            if (isAppended) insert.Add(checkpoint.Shard.Value, checkpoint.Number, log!.Encoder!.Encode(checkpoint, buffer));
+    }
+
+    /// <summary>Locks all shards and compacts their logs, so that an operator command can work on the tables alone.</summary>
+    public static async ValueTask LockAndCompactAllAsync(StoreSession session)
+    {
+        session.Lock("SELECT 1 FROM shard ORDER BY shard FOR UPDATE");
+        foreach (var shard in await session.ReadAsync("SELECT shard FROM shard WHERE log_epoch IS NOT NULL", row => row.Shard(0)).ConfigureAwait(false))
+        {
+            var changes = (await ReadAsync(session, shard).ConfigureAwait(false)).ToCheckpoint();
+            Compact(session, [changes]);
+            session.Add("UPDATE shard SET state = $2, log_epoch = NULL WHERE shard = $1", shard.Value, changes.ShardState);
+        }
+    }
+
+    private static void Compact(StoreSession session, IReadOnlyList<ShardCheckpoint> changes)
+    {
+        if (changes.Count == 0) return;
+        CheckpointWriter.WriteState(session, changes);
+        var delete = session.Each("DELETE FROM change_log WHERE shard = $1");
+        foreach (var shard in changes) delete.Add(shard.Shard.Value);
+    }
+}

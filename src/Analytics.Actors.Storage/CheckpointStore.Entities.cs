@@ -1,0 +1,60 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.ChangeLog;
+
+namespace Analytics.Actors.Storage;
+
+/// <summary>Reads entities from their table, and applies the changes in the shard's change log.</summary>
+internal abstract partial class CheckpointStore
+{
+    private delegate ValueTask<IReadOnlyList<EntityState>> EntityQuery(StoreSession session, List<EntityState> changed);
+
+    public ValueTask<IReadOnlyList<EntityState>> ReadEntitiesAsync(
+        ShardId shard, EntityKind kind, IReadOnlyList<string>? keys, CancellationToken cancellation) => ReadWithChangesAsync(
+        shard, kind, keys,
+        async (session, changed) =>
+        {
+            var stored = await ShardReader.ReadEntitiesAsync(session, shard, kind, keys).ConfigureAwait(false);
+            if (keys is null || changed.Count == 0) return ShardChanges.Merge(stored, changed);
+            Dictionary<string, EntityState> found = new(StringComparer.Ordinal);
+            foreach (var entity in stored.Concat(changed)) found[entity.Key] = entity;
+            return [.. keys.Select(key => found.GetValueOrDefault(key)).OfType<EntityState>().Where(entity => entity.State is not null)];
+        },
+        cancellation);
+
+    public ValueTask<IReadOnlyList<EntityState>> ReadPageAsync(
+        ShardId shard, EntityKind kind, string? after, int limit, CancellationToken cancellation) => ReadWithChangesAsync(
+        shard, kind, keys: null,
+        async (session, changed) =>
+        {
+            if (after is not null) changed.RemoveAll(entity => Utf8Order.Instance.Compare(entity.Key, after) <= 0);
+            // The page must still be full if every deletion in the log removes one of its rows.
+            var wanted = (int)Math.Min(int.MaxValue, (long)limit + changed.Count(entity => entity.State is null));
+            var stored = await ShardReader.ReadPageAsync(session, shard, kind, after, wanted).ConfigureAwait(false);
+            return changed.Count == 0 ? stored : [.. ShardChanges.Merge(stored, changed).Take(limit)];
+        },
+        cancellation);
+
+    private async ValueTask<IReadOnlyList<EntityState>> ReadWithChangesAsync(
+        ShardId shard, EntityKind kind, IReadOnlyList<string>? keys, EntityQuery query, CancellationToken cancellation)
+    {
+        RequireShard(shard);
+        if (ChangeLogs is null) return await ReadAsync(session => query(session, []), cancellation).ConfigureAwait(false);
+        if (ChangeLogs.Find(shard) is { } log
+            && await ReadAsync(session => ReadAsOwnerAsync(session, log), cancellation).ConfigureAwait(false) is { } entities) return entities;
+        return await ReadAsync(ReadStoredLogAsync, cancellation, isSnapshot: true).ConfigureAwait(false);
+
+        // The changes are copied before the table is read. A compaction in between writes nothing older than that copy, so no change is missed.
+        async ValueTask<IReadOnlyList<EntityState>?> ReadAsOwnerAsync(StoreSession session, OwnedChangeLog owned)
+        {
+            var (changed, number) = owned.Read(kind, keys);
+            var rows = session.Query(
+                "SELECT epoch, checkpoint FROM shard WHERE shard = $1", row => (Epoch: new Epoch(row.Integer(0)), Number: row.Integer(1)), shard.Value);
+            var found = await query(session, changed).ConfigureAwait(false);
+            return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) ? found : null;
+        }
+
+        async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session) =>
+            await query(session, (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys)).ConfigureAwait(false);
+    }
+}
