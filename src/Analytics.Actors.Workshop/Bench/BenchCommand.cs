@@ -36,12 +36,16 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable whose startup the \"restart\" scenario measures. [default: this program]", HelpName = "FILE",
+            Description = "Installed executable that the \"restart\" and \"wal\" scenarios measure. [default: this program]", HelpName = "FILE",
         };
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
+<<<<<<< HEAD
             Description = "PostgreSQL database in which the \"history\" and \"scale-out\" scenarios use a temporary schema. [default: SQLite only]",
+=======
+            Description = "PostgreSQL database that the \"history\" and \"wal\" scenarios measure in a temporary schema. [default: SQLite only]",
+>>>>>>> f3bb1578 (Add the benchmark wal)
             HelpName = "URL",
         };
         var cases = new Option<string>("--cases")

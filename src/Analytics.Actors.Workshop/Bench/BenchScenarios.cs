@@ -4,6 +4,7 @@ using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 using Analytics.Actors.Workshop.Bench.Vectorized;
+using Analytics.Actors.Workshop.Bench.Wal;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -14,7 +15,7 @@ internal static class BenchScenarios
     [
         new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
-        new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), .. InProcessScenario.All,
+        new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), .. InProcessScenario.All,
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader(), .. MeteredModule.BuiltIns()];
