@@ -41,11 +41,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-<<<<<<< HEAD
             Description = "PostgreSQL database in which the \"history\" and \"scale-out\" scenarios use a temporary schema. [default: SQLite only]",
-=======
-            Description = "PostgreSQL database that the \"history\" and \"wal\" scenarios measure in a temporary schema. [default: SQLite only]",
->>>>>>> f3bb1578 (Add the benchmark wal)
             HelpName = "URL",
         };
         var cases = new Option<string>("--cases")
