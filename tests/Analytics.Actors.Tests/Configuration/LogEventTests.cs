@@ -28,10 +28,11 @@ public partial class LogEventTests
         200=DeadLettersOrdered 201=TopicFound 300=ModuleWithoutCode 301=ModuleReloaded 302=ModuleNotDeclared 400=EffectiveConfiguration
         401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
         501=JoinWaitsForStore 502=MemberRemoved 503=MembershipFailed 504=NodeWithoutStore 505=NodeDown 506=NodeDismissed 507=NodeVanished
-        508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored 600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
+        508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored
+        520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed
+        600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
         603=AccessRefused 604=JwtKeysUnavailable 605=PeerRefused 606=Steered 607=RequestFailed 700=KafkaClientMessage 701=AkkaMessage
         800=HistoryFeedStarted 801=HistoryFailed 802=HistoryRecovered 803=HistoryRepositioned 804=HistoryRecordSkipped
-        520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed
         """;
 
     // Each template of these events is a method of its own, with the same id and name.
