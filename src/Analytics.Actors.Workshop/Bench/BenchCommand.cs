@@ -41,7 +41,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database in which the \"history\" and \"scale-out\" scenarios use a temporary schema. [default: SQLite only]",
+            Description = "PostgreSQL database in which \"history\", \"scale-out\" and \"wal\" use a temporary schema. [default: SQLite only]",
             HelpName = "URL",
         };
         var cases = new Option<string>("--cases")
