@@ -9,8 +9,12 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
 {
     private readonly Queue<RoutedRun> buffer = new();
     private long bufferBytes;
-    private long? fullSinceMs;
+    private long? fullSinceMs, waitEndMs;
     private bool isOrdered, isPaused, isRepositioned;
+
+    // The end of the runs that arrived ahead of Next, and since when no run has arrived at Next.
+    private long skippedTo;
+    private long? idleSinceMs;
 
     /// <summary>The next offset that the fetch delivers.</summary>
     public long Next { get; private set; } = -1;
@@ -20,8 +24,8 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     /// <summary>The first offset that a reader can still get from this fetch.</summary>
     public long Start => buffer.TryPeek(out var first) ? first.From : Next;
 
-    /// <summary>When the fetch stops waiting for the readers that keep its buffer full, in ms.</summary>
-    public long? DueMs { get; private set; }
+    /// <summary>When the fetch stops waiting for the readers that keep its buffer full, or for a missing run, in ms.</summary>
+    public long? DueMs => waitEndMs ?? idleSinceMs + limits.WaitMs;
 
     /// <summary>True if all buffered runs hold the events of these shards.</summary>
     public bool Covers(ShardSet shards) => buffer.All(run => run.Shards?.Includes(shards) ?? true);
@@ -36,10 +40,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
     public void Receive(RoutedRun run, bool hasBacklog, long nowMs, List<NodeEffect> effects)
     {
-        // Any other run was fetched before the last seek. It must not move the fetch, or the offsets before it would be fetched once more.
+        // A run further ahead was usually fetched before the last seek. It must not move the fetch, or the readers would lag again.
         var isNext = run.From <= Next && Next < run.To;
         Offer(run, hasBacklog, nowMs, effects);
-        if (isNext) Next = run.To;
+        if (isNext) (Next, idleSinceMs) = (run.To, null);
+        else if (IsStarted) skippedTo = Math.Max(skippedTo, run.To);
         if (isNext && (buffer.Count > 0 || IsNeeded(run)))
         {
             buffer.Enqueue(run);
@@ -65,12 +70,12 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     /// <param name="isAwaited">True if another reader is ready for the next run.</param>
     public void LimitWait(bool isAwaited, bool hasBacklog, long nowMs)
     {
-        DueMs = null;
+        waitEndMs = null;
         fullSinceMs = bufferBytes > limits.BufferBytes ? Math.Min(fullSinceMs ?? nowMs, nowMs) : null;
         if (fullSinceMs is not { } sinceMs || !isAwaited) return;
         // In a backlog, a second fetch would take the processor from readers that are making progress.
-        DueMs = Math.Max(sinceMs + limits.WaitMs, hasBacklog ? PatienceEndMs(nowMs) : long.MinValue);
-        if (nowMs < DueMs) return;
+        waitEndMs = Math.Max(sinceMs + limits.WaitMs, hasBacklog ? PatienceEndMs(nowMs) : long.MinValue);
+        if (nowMs < waitEndMs) return;
         var from = Start;
         while (bufferBytes > limits.BufferBytes / 2) Drop();
         foreach (var reader in readers)
@@ -78,17 +83,20 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
             if (reader.PositionIn(opening) is { } position && position >= from && position < Start) reader.Pace.LeftBehind(nowMs);
         }
 
-        (fullSinceMs, DueMs) = (null, null);
+        (fullSinceMs, waitEndMs) = (null, null);
     }
 
     /// <summary>Emits the effect that starts, moves, pauses or resumes the fetch, if one is needed.</summary>
-    public void Order(bool isAwaited, List<NodeEffect> effects)
+    public void Order(bool isAwaited, long nowMs, List<NodeEffect> effects)
     {
         if (!IsStarted) return;
         var isWanted = isAwaited && fullSinceMs is null;
-        if (isWanted && (isRepositioned || !isOrdered))
+        // If the skipped runs had overtaken a late one, they will not come again by themselves.
+        idleSinceMs = isWanted && skippedTo > Next ? Math.Min(idleSinceMs ?? nowMs, nowMs) : null;
+        if (isWanted && (isRepositioned || !isOrdered || nowMs >= idleSinceMs + limits.WaitMs))
         {
             effects.Add(new ReadSource(opening, stream, Next));
+            (skippedTo, idleSinceMs) = (0, null);
             (isOrdered, isPaused, isRepositioned) = (true, false, false);
         }
         else if (isOrdered && isPaused == isWanted)
@@ -102,7 +110,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     {
         Clear();
         if (isOrdered) effects.Add(new StopSource(opening.Partition, stream));
-        (Next, isOrdered, isPaused, isRepositioned) = (-1, false, false, false);
+        (Next, isOrdered, isPaused, isRepositioned, idleSinceMs) = (-1, false, false, false, null);
     }
 
     private bool Offer(RoutedRun run, bool hasBacklog, long nowMs, List<NodeEffect> effects)
@@ -146,7 +154,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     private void Clear()
     {
         while (buffer.Count > 0) Drop();
-        (fullSinceMs, DueMs) = (null, null);
+        (fullSinceMs, waitEndMs) = (null, null);
     }
 
     private void Drop()

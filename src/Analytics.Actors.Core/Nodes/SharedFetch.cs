@@ -85,11 +85,11 @@ internal sealed class SharedFetch
         var hasTaken = behind.Drain(HasBacklog(behind), nowMs, effects) | front.Drain(HasBacklog(front), nowMs, effects);
         var isAwaited = PositionFront(nowMs);
         front.LimitWait(isAwaited, HasBacklog(front), nowMs);
-        front.Order(isAwaited, effects);
+        front.Order(isAwaited, nowMs, effects);
 
         isAwaited = turns.Settle(front.Start, HasBacklog(behind), nowMs);
         behind.LimitWait(isAwaited, HasBacklog(behind), nowMs);
-        if (turns.HasLaggards) behind.Order(isAwaited, effects);
+        if (turns.HasLaggards) behind.Order(isAwaited, nowMs, effects);
         else behind.Stop(effects);
         return hasTaken;
     }

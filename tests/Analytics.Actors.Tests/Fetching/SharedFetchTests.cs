@@ -96,6 +96,16 @@ public sealed class SharedFetchTests
     }
 
     [Fact]
+    public void A_run_that_never_arrives_is_fetched_again()
+    {
+        var reader = Add(End - 200);
+        RunUntil(() => reader.Position >= End - 100);
+        consumer.Poll().Single().Run.Release();
+        RunUntil(() => reader.Position == End);
+        log.Held.ShouldBe(0);
+    }
+
+    [Fact]
     public void Removing_the_last_reader_stops_both_fetches_and_releases_their_runs()
     {
         Add(End - 40).Allowance = 0;
