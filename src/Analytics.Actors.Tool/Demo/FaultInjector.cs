@@ -16,7 +16,10 @@ internal sealed class FaultInjector(int drop, int duplicate, Func<string, bool> 
     private int dropped;
     private int duplicated;
 
-    /// <summary>How often to apply this part.</summary>
+    /// <summary>Returns how many of the first <paramref name="events"/> events are dropped if <paramref name="drop"/> drops were requested.</summary>
+    public static long DroppedOf(long events, int drop) => Math.Clamp((events - SparedEvents) / EventsBetween, 0, drop);
+
+    /// <summary>Returns how often to apply this event.</summary>
     public int Times(SourcePartition source, EventOffset place)
     {
         if (!isSource(source.Topic) || ++seen <= SparedEvents || seen % EventsBetween != 0) return 1;

@@ -12,8 +12,8 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// because the embedded broker discards old records.
 /// </summary>
 /// <param name="topic">The topic of the frames.</param>
-/// <param name="dropped">The number of frames that the node drops on purpose.</param>
-internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, string topic, int dropped)
+/// <param name="drop">The maximum number of frames that the node drops on purpose.</param>
+internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, string topic, int drop)
 {
     public static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(60);
 
@@ -78,7 +78,7 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
             if (cluster.Failure.IsFaulted) await cluster.Failure.ConfigureAwait(false);
             var applied = (await AppliedAsync().ConfigureAwait(false)).Sum(mark => mark.Count);
             var open = (await cluster.ReadAsync().ConfigureAwait(false)).OpenBatchesByModule.Values.Sum();
-            if (Frames - dropped - applied <= backlogMax && open <= OpenBatchesMax) return;
+            if (Frames - FaultInjector.DroppedOf(Frames, drop) - applied <= backlogMax && open <= OpenBatchesMax) return;
             if (applied > before) stalled.Restart();
             if (stalled.Elapsed > StallLimit) throw new TimeoutException($"the node applied only {applied} of {Frames} frames, and has {open} open batches");
             before = applied;
