@@ -5,7 +5,11 @@ namespace Analytics.Actors.Tool.Demo;
 /// <summary>A record that the demo produces, with its expected effects.</summary>
 /// <param name="Key">The station id if the record is about one station; otherwise null.</param>
 /// <param name="TimestampMs">The record's timestamp in Unix milliseconds.</param>
-internal sealed record DemoRecord(string Topic, string? Key, long TimestampMs, byte[] Value, Expectation Expectation);
+internal sealed record DemoRecord(string Topic, string? Key, long TimestampMs, byte[] Value, Expectation Expectation)
+{
+    /// <summary>Returns the same record as part of a burst.</summary>
+    public DemoRecord InBurst() => this with { Expectation = Expectation with { IsBurst = true } };
+}
 
 /// <summary>
 /// A station event that must be applied exactly once. It covers all items of one station in a record, and has the index of the first item and ordinal
@@ -29,6 +33,9 @@ internal sealed record Expectation
 
     /// <summary>What is wrong with the record; null for a good one.</summary>
     public BadRecordKind? Bad { get; init; }
+
+    /// <summary>True if the record is part of a burst. The demo reports the latency separately while the cluster works on such a record.</summary>
+    public bool IsBurst { get; init; }
 
     /// <summary>Nothing of the record can be applied.</summary>
     public bool IsRejectedWhole => !IsGlobal && Events.Count == 0;

@@ -36,7 +36,7 @@ internal sealed record DifferenceReport(int Shard, string Topic, int Partition, 
 /// </summary>
 internal sealed record DemoReport
 {
-    /// <summary>Until then nodes compile what they run, and windows fill.</summary>
+    /// <summary>The length of the warm-up, during which nodes compile their code and windows fill.</summary>
     public const int SteadyFromSecond = 10;
     private const int NamedInBrief = 4;
 
@@ -68,8 +68,17 @@ internal sealed record DemoReport
     /// <summary>From the acknowledgement of the record that completed a trigger, and of orders from their second's closing.</summary>
     public required LatencyReport LatencyMs { get; init; }
 
-    /// <summary>The same from the 10th second of the run on; 0 where there are none, as in a shorter run.</summary>
+    /// <summary>The latencies that start after the warm-up, including those during later bursts. All figures are 0 in a shorter run.</summary>
     public required LatencyReport LatencySteadyMs { get; init; }
+
+    /// <summary>The latency of steady traffic: the part of <see cref="LatencyMs"/> that starts outside all bursts. See <see cref="BurstLatency"/>.</summary>
+    public required LatencyHistogram LatencyBetweenBurstsMs { get; init; }
+
+    /// <summary>The rest of <see cref="LatencyMs"/>, which starts while the cluster works on a burst.</summary>
+    public required LatencyHistogram LatencyDuringBurstsMs { get; init; }
+
+    /// <summary>The time during which the cluster worked on bursts.</summary>
+    public required double BurstSeconds { get; init; }
 
     /// <summary>"passed" or "failed".</summary>
     public string Verdict => Checks.All(check => check.Passed) ? "passed" : "failed";
@@ -120,6 +129,8 @@ internal sealed record DemoReport
         Line($"batches       {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
         Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
         Line($"latency       p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");
+        Kind("steady traffic", LatencyBetweenBurstsMs, isAlwaysShown: true);
+        Kind(FormattableString.Invariant($"during bursts ({BurstSeconds:N1} s)"), LatencyDuringBurstsMs, isAlwaysShown: true);
         if (isBrief) return text.Append(Checked()).ToString();
         if (Seconds > SteadyFromSecond)
             Line($"              after the first {SteadyFromSecond} s: p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
@@ -140,9 +151,10 @@ internal sealed record DemoReport
                 .. left > 0 ? [$"ok     {left} more checks (for the full report, use --report FILE or a pipe)"] : Array.Empty<string>(), "", Verdict, ""]);
         }
 
-        void Kind(string name, LatencyHistogram latency)
+        void Kind(string name, LatencyHistogram latency, bool isAlwaysShown = false)
         {
             if (latency.Count > 0) Line($"              {name}: {latency.Count:N0}, p50 {latency.P50} ms, p99 {latency.P99} ms, max {latency.Max} ms");
+            else if (isAlwaysShown) Line($"              {name}: no uploads");
         }
     }
 }

@@ -233,7 +233,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         {
             if (due > begun.Elapsed) await Task.Delay(due - begun.Elapsed, cancellation).ConfigureAwait(false);
             if (begun.Elapsed >= options.Duration || failure.IsCompleted) return;
-            await feed.SendAsync(record, shards, cancellation).ConfigureAwait(false);
+            // Replayed stations send their week of history on this topic, all at the same time.
+            await feed.SendAsync(record.Topic == ScheduleTopics.RealtimeData ? record.InBurst() : record, shards, cancellation).ConfigureAwait(false);
             await feed.ThrottleAsync(cancellation).ConfigureAwait(false);
         }
     }

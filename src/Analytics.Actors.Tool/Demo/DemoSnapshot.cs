@@ -25,6 +25,12 @@ internal sealed record DemoSnapshot
     public long LatencyP50Ms { get; init; }
     public long LatencyP99Ms { get; init; }
 
+    /// <summary>The latency of steady traffic, or null if none has been measured.</summary>
+    public LatencyReport? BetweenBursts { get; init; }
+
+    /// <summary>The latency during bursts, or null if none has been measured.</summary>
+    public LatencyReport? DuringBursts { get; init; }
+
     /// <summary>What is going on, in a word or two: starting, running, draining.</summary>
     public string Phase { get; init; } = "running";
 

@@ -54,6 +54,8 @@ internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readPr
             Faults = progress.UploadFaults,
             LatencyP50Ms = progress.LatencyP50Ms,
             LatencyP99Ms = progress.LatencyP99Ms,
+            BetweenBursts = progress.BetweenBursts,
+            DuringBursts = progress.DuringBursts,
             Topics = pipeline.KafkaTopics.Where(topic => counters.FetchedByTopic.ContainsKey(topic.Name) || topic.OutputOf is null)
                 .Select(topic => Topic(topic.Name, counters, counters.LagByTopic.GetValueOrDefault(topic.Name))).ToList(),
             Modules = pipeline.Modules.Values.Where(module => module.Enabled)

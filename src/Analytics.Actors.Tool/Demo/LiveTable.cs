@@ -54,6 +54,7 @@ internal sealed class LiveTable
     public static IRenderable Table(DemoSnapshot snapshot, int height)
     {
         List<IRenderable> parts = [new Markup($"[bold]{Markup.Escape(Heading(snapshot))}[/]"), new Text(Totals(snapshot)),
+            .. LatencyByTraffic(snapshot).Select(line => new Text(line)),
             .. snapshot.Ended.Select(node => new Markup($"[yellow]{Markup.Escape(node)}[/]")), new Text("")];
         parts.Add(Columns(["module", "calls", "calls/s", "results", "errors", "open", "uploads"], snapshot.Modules.Select(module => (string[])
             [Markup.Escape(module.Module), Count(module.Calls), Rate(module.CallsPerSecond), Count(module.Results), Problem(module.Errors),
@@ -92,7 +93,7 @@ internal sealed class LiveTable
         $"{snapshot.Elapsed.TotalSeconds:0} s {snapshot.Phase}: {snapshot.Records} records, {snapshot.RecordsPerSecond:0}/s, "
             + $"lag {snapshot.Lag}, {snapshot.Calls} calls, {snapshot.Errors} errors, {snapshot.BatchesOpen} open batches, {snapshot.Uploads} "
             + $"uploads, {snapshot.DeadLetters} dead letters, p50 {Latency(snapshot.LatencyP50Ms)}, p99 {Latency(snapshot.LatencyP99Ms)}, {snapshot.Faults} "
-            + $"faults{string.Concat(snapshot.Ended.Select(node => $"; {node}"))}");
+            + $"faults{string.Concat(LatencyByTraffic(snapshot).Concat(snapshot.Ended).Select(part => $"; {part}"))}");
 
     private async Task DrawAsync(CancellationToken cancellation)
     {
@@ -130,6 +131,14 @@ internal sealed class LiveTable
         CultureInfo.InvariantCulture,
         $"{snapshot.RecordsPerSecond:0} records/s   p50 {Latency(snapshot.LatencyP50Ms)}, p99 {Latency(snapshot.LatencyP99Ms)}   {snapshot.Uploads} "
             + $"uploads, {snapshot.DeadLetters} dead letters, {snapshot.Faults} faults");
+
+    // Empty until the first latency has been measured. The OCPP demo measures none.
+    private static string[] LatencyByTraffic(DemoSnapshot snapshot) => snapshot is { BetweenBursts: null, DuringBursts: null }
+        ? []
+        : [$"steady {Quantiles(snapshot.BetweenBursts)}; bursts {Quantiles(snapshot.DuringBursts)}"];
+
+    private static string Quantiles(LatencyReport? latency) =>
+        latency is null ? "p50 -, p99 -" : string.Create(CultureInfo.InvariantCulture, $"p50 {latency.P50} ms, p99 {latency.P99} ms");
 
     // The latency is zero until the first upload has been measured.
     private static string Latency(long ms) => ms == 0 ? "-" : ms.ToString("0 ms", CultureInfo.InvariantCulture);

@@ -47,6 +47,17 @@ public class LiveTableTests
     }
 
     [Fact]
+    public void The_table_and_the_line_show_steady_traffic_apart_from_bursts()
+    {
+        var starting = Snapshot(3) with { DuringBursts = new LatencyReport(300, 900, 950) };
+        LiveTable.Line(starting).ShouldEndWith("0 faults; steady p50 -, p99 -; bursts p50 300 ms, p99 900 ms");
+
+        var writer = new StringWriter();
+        Console(writer).Write(LiveTable.Table(starting with { BetweenBursts = new LatencyReport(0, 40, 70) }, 24));
+        writer.ToString().ShouldContain("steady p50 0 ms, p99 40 ms; bursts p50 300 ms, p99 900 ms");
+    }
+
+    [Fact]
     public async Task Snapshots_within_a_second_are_one_line()
     {
         var writer = new GatedWriter();

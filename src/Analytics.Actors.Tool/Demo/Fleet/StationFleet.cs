@@ -80,6 +80,8 @@ internal sealed class StationFleet
                 schedule.Dequeue();
                 lastDueMs = Math.Max(lastDueMs, key.DueMs);
                 record = next.Make(key.DueMs);
+                // Apart from the invalid records, the schedule holds the initial data and the rounds in which all stations push.
+                if (record is { Expectation.Bad: null }) record = record.InBurst();
                 if (next.PeriodMs > 0) Schedule(key.DueMs + next.PeriodMs, next.PeriodMs, next.Make);
             }
             else

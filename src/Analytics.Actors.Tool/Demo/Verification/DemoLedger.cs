@@ -42,6 +42,7 @@ internal sealed class DemoLedger
     private readonly SortedDictionary<string, long> badRecords = [];
     private readonly List<string> produceFailures = [];
     private readonly LatencyDetails latency = new();
+    private readonly BurstLatency bursts = new();
     private long recordsIn, recordsRejected, partsExpected, deadLetterReads, uploadsRead, uploadRepeats, uploadsUnchecked, resultsRead;
     private long lateAnswers;
     private long produceFailed, faultCount, waitingCount, sweptAtMs;
@@ -63,7 +64,7 @@ internal sealed class DemoLedger
     /// <summary>How long records and outputs are remembered, ms.</summary>
     public long KeepMs { get; init; } = 600_000;
 
-    /// <summary>Latencies that begin from this moment on are those of a steady run.</summary>
+    /// <summary>The end of the warm-up. The report shows the latencies that start from this time on separately.</summary>
     public long SteadyFromMs { get; set; }
 
     private sealed class LedgerModule
@@ -247,7 +248,11 @@ internal sealed class DemoLedger
         lock (gate)
         {
             var all = latency.All();
-            return new LedgerProgress(deadLetterReads, uploadsRead, faultCount, all.P50, all.P99);
+            return new LedgerProgress(deadLetterReads, uploadsRead, faultCount, all.P50, all.P99)
+            {
+                BetweenBursts = bursts.Steady.Count > 0 ? LatencyReport.Of(bursts.Steady) : null,
+                DuringBursts = bursts.Burst.Count > 0 ? LatencyReport.Of(bursts.Burst) : null,
+            };
         }
     }
 
@@ -305,6 +310,9 @@ internal sealed class DemoLedger
                 Modules = shares,
                 LatencyMs = LatencyReport.Of(latency.All()),
                 LatencySteadyMs = LatencyReport.Of(latency.Steady),
+                LatencyBetweenBurstsMs = bursts.Steady,
+                LatencyDuringBurstsMs = bursts.Burst,
+                BurstSeconds = bursts.BurstMs / 1000.0,
                 LatencyDetailsMs = latency,
                 CanaryFaults = planted,
                 Checks = [.. Checks(differences, lost, duplicated, deadLetters, uploadFaults, shares), LedgerSelfCheck.Judge(planted)],
@@ -503,18 +511,17 @@ internal sealed class DemoLedger
         }
 
         var named = record.Expectation.Events;
-        Settle(upload, module, topic, named.Count == 1 ? [named[0].Station] : [.. named.Select(part => part.Station)], ref record.CompleteModules, record.AckMs,
+        Settle(upload, module, topic, named.Count == 1 ? [named[0].Station] : [.. named.Select(part => part.Station)], ref record,
             readMs, member.WaitsFor.Length > 0);
         return true;
     }
 
     private void Settle(
-        Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, ref ulong completeModules,
-        long startMs, long readMs, bool isChained)
+        Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, ref AcknowledgedRecord record, long readMs, bool isChained)
     {
         var batchId = upload.BatchId!;
         var place = $"{module.Configuration.Name} {batchId}";
-        if ((completeModules & module.Bit) != 0)
+        if ((record.CompleteModules & module.Bit) != 0)
         {
             Fault("a batch revision was uploaded twice", place);
             return;
@@ -533,22 +540,25 @@ internal sealed class DemoLedger
             }
             else
             {
-                completeModules |= module.Bit;
+                record.CompleteModules |= module.Bit;
                 openBatches.Remove(key);
             }
         }
 
-        SweepOpenBatches(readMs);
+        Sweep(readMs);
         if (found.Count > 0) return;
-        Measure(upload, module, topic, named, startMs, readMs, isChained);
+        Measure(upload, module, topic, named, record, readMs, isChained);
     }
 
-    private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, long startMs, long readMs, bool isChained)
+    private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record, long readMs, bool isChained)
     {
+        var (startMs, isBurst) = (record.AckMs, record.Expectation.IsBurst);
         // Stations that answered with nothing may be called missing too: only one that was waited for ended by deadline.
         if (upload.Revision > 1 || (upload.Missing!.Count > 0 && readMs - startMs >= module.Configuration.Batch.DeadlineMs))
         {
             latency.Deadline.Add(readMs - startMs);
+            // If no station was waiting for data, the batch timed out because the cluster was still working on it.
+            if (isBurst && named.All(id => Station(id).ReadyAtMs[module.Index] <= startMs)) bursts.AddPeriod(startMs, readMs);
             return;
         }
 
@@ -572,14 +582,19 @@ internal sealed class DemoLedger
         }
 
         (isChained ? latency.Chained : isOrders ? latency.Orders : latency.Events).Add(readMs - fromMs);
-        if (!isChained && fromMs >= SteadyFromMs) latency.Steady.Add(readMs - fromMs);
+        if (isBurst) bursts.AddPeriod(fromMs, readMs);
+        if (isChained) return;
+        bursts.Add(fromMs, readMs);
+        if (fromMs >= SteadyFromMs) latency.Steady.Add(readMs - fromMs);
     }
 
-    // Batches that never complete would stay for ever.
-    private void SweepOpenBatches(long nowMs)
+    // Without this, batches that never complete and the start times of latencies would stay forever.
+    private void Sweep(long nowMs)
     {
         if (nowMs < sweptAtMs + KeepMs / 4) return;
         sweptAtMs = nowMs;
+        // Records are evicted in steps, so an upload can refer to a record that is somewhat older than KeepMs.
+        bursts.EvictBefore(nowMs - 2 * KeepMs);
         foreach (var key in openBatches.Where(entry => entry.Value.ReadMs < nowMs - KeepMs).Select(entry => entry.Key).ToArray()) openBatches.Remove(key);
     }
 

@@ -22,7 +22,10 @@ internal sealed class LatencyHistogram
         foreach (var (latencyMs, times) in other.counts) Add(latencyMs, times);
     }
 
-    /// <summary>The latency that this share of all did not exceed; 0 without any.</summary>
+    /// <summary>Removes one latency that was added before.</summary>
+    public void Remove(long latencyMs) => Add(latencyMs, -1);
+
+    /// <summary>Returns the latency that this share of all latencies does not exceed, or 0 if the histogram is empty.</summary>
     public long Quantile(double share)
     {
         var left = Math.Max(1, (long)Math.Ceiling(share * Count));

@@ -44,7 +44,7 @@ internal sealed class LatencyDetails
     /// <summary>Batches with a station that was called although something required was still missing: their wait is intended.</summary>
     public LatencyHistogram Incomplete { get; } = new();
 
-    /// <summary>Of events and orders, those that began when the system had run for a while; see <see cref="DemoLedger.SteadyFromMs"/>.</summary>
+    /// <summary>The latencies of events and orders that start after the warm-up, including bursts. See <see cref="DemoLedger.SteadyFromMs"/>.</summary>
     [JsonIgnore]
     public LatencyHistogram Steady { get; } = new();
 
@@ -59,4 +59,11 @@ internal sealed class LatencyDetails
 }
 
 /// <summary>The current counters of the ledger, for the live view and for drain detection.</summary>
-internal sealed record LedgerProgress(long DeadLettersRead, long UploadsRead, long UploadFaults, long LatencyP50Ms, long LatencyP99Ms);
+internal sealed record LedgerProgress(long DeadLettersRead, long UploadsRead, long UploadFaults, long LatencyP50Ms, long LatencyP99Ms)
+{
+    /// <summary>The latency of steady traffic, or null if none has been measured.</summary>
+    public LatencyReport? BetweenBursts { get; init; }
+
+    /// <summary>The latency during bursts, or null if none has been measured.</summary>
+    public LatencyReport? DuringBursts { get; init; }
+}
