@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Nodes;
 
 namespace Analytics.Actors.Simulation;
 
@@ -36,6 +37,12 @@ internal sealed record Scenario
     /// <summary>How long Kafka's group waits for a node that says nothing.</summary>
     public required int SessionTimeoutMs { get; init; }
 
+    /// <summary>The limits of the shared fetches. They are often so small that buffers fill, readers lag and fetches rewind.</summary>
+    public required FetchLimits Fetching { get; init; }
+
+    /// <summary>The run has no faults and its shards stay in place, so the cluster must fetch each record once.</summary>
+    public bool IsCalm { get; init; }
+
     public static Scenario Draw(Random random, int? nodes)
     {
         int Small(int one, int small, int large) => random.Next(one) == 0 ? small : large;
@@ -58,6 +65,15 @@ internal sealed record Scenario
             UrgentIntervalMs = random.Next(5, 100),
             ReleaseLimitMs = random.Next(100, 2_000),
             SessionTimeoutMs = random.Next(500, 2_000),
+            Fetching = random.Next(3) == 0 ? FetchLimits.Default : FetchLimits.Default with
+            {
+                BufferBytes = Small(2, random.Next(1, 500), 3_000),
+                WaitMs = random.Next(50, 1_000),
+                ProgressBytes = Small(2, random.Next(100, 1_000), 1_000_000),
+                NearOffsets = Small(2, random.Next(0, 3), 10),
+                BacklogOffsets = Small(2, random.Next(0, 3), 10),
+                InFlightBytes = Small(2, random.Next(100, 1_000), 10_000),
+            },
         };
     }
 

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 
@@ -23,6 +24,9 @@ internal static class Simulator
     internal const int FaultPhaseMs = 20_000;
     internal const int HealingLimitMs = 180_000;
 
+    // One seed in this many has no faults.
+    private const int CalmEvery = 24;
+
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory = false)
     {
         if (bug.UsesTelemetry) return TelemetrySimulator.Run(seed, bug, nodes, keepsHistory);
@@ -32,8 +36,12 @@ internal static class Simulator
         var world = new World(seed, keepsHistory);
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
+        if (seed % CalmEvery == 5) (scenario, faults) = (scenario with { IsCalm = true, Poisons = 0, Fetching = FetchLimits.Default }, Faults.None);
         var settings = SettingsOf(scenario, Workload.Draw(world.Random));
-        var cluster = new Cluster(world, scenario, settings, faults, bug) { Sources = Workload.Sources(settings) };
+        var cluster = new Cluster(world, scenario, settings, faults, bug)
+        {
+            Sources = Workload.Sources(settings), Wanted = scenario.IsCalm ? [.. Enumerable.Range(0, scenario.Nodes)] : null,
+        };
         var workload = new Workload(world, cluster.Log, settings, scenario.Stations, scenario.IsTransactional);
         return Judge(seed, cluster, () =>
         {
@@ -116,6 +124,10 @@ internal static class Simulator
             world.Run(world.NowMs + 500);
         }
 
+        // A late run may still be on its way, and a relay keeps its buffer until it notices that a subscriber is gone.
+        for (var waitedMs = 0; waitedMs < 5_000 && cluster.Checkers.Buffers.Holders.Any(); waitedMs += 500) world.Run(world.NowMs + 500);
+        cluster.Checkers.Buffers.Verify(cluster.Checkers.Report);
+        cluster.Checkers.Streams.VerifySharing();
         return true;
     }
 

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
 
@@ -16,22 +17,45 @@ internal sealed class BoundsChecker(Cluster cluster)
     // A commit that was on its way when the faults ended, and the pauses after its failure, are over by then.
     private const int CheckpointWithinMs = 8_000;
 
-    private readonly Dictionary<(string Process, TopicPartition Source), int> readWhileFull = [];
+    private readonly Dictionary<(object Receiver, TopicPartition Source), (int Count, long LastMs)> readWhileFull = [];
     private readonly Dictionary<(string Station, long Trigger), int> deaths = [];
     private readonly Dictionary<(string Process, ShardId Shard, Epoch Epoch), long> dirtySince = [];
 
-    public void Read(SimulatedProcess process, RunArrived read, Action<Finding> report)
+    /// <summary>An executor receives a run from the hub.</summary>
+    public void Read(SimulatedProcess process, SimulatedExecutor executor, RoutedRun run, Action<Finding> report) =>
+        CountWhileFull(process, executor, executor.Core.Running, run, report);
+
+    /// <summary>The hub receives a run from Kafka. A possible relay is not checked, because it also fetches for other nodes.</summary>
+    public void Fetched(SimulatedProcess process, RoutedRun run, Action<Finding> report)
     {
-        var readers = process.Core.Running.Where(shard => read.Run.Opening.IsReadBy(shard.Id)).ToList();
-        var key = (process.Name, read.Run.Partition);
-        var count = readWhileFull[key] = readers.Count > 0 && readers.All(shard => shard.IsFull) ? readWhileFull.GetValueOrDefault(key) + 1 : 0;
-        if (count == ReadsWhileFullMax + 1)
-            report(new Finding($"{process.Name}: all readers of {read.Run.Partition} are full, and {count} runs of it were fetched", $"{read.Run.Partition}"));
+        if (run.Opening.Reader is not null || !process.Hub.CanRelay || cluster.Scenario.Nodes == 1)
+            CountWhileFull(process, process.Hub, process.Executors.Running, run, report);
     }
 
-    public void Settled(SimulatedProcess process, Action<Finding> report)
+    private void CountWhileFull(SimulatedProcess process, object receiver, IEnumerable<Shard> shards, RoutedRun run, Action<Finding> report)
     {
-        foreach (var shard in process.Core.Running.Where(shard => (shard.IsDirty || shard.HasAcknowledged) && cluster.IsHealing))
+        // A stalled executor cannot ask for a pause.
+        if (process.HaltedMs >= cluster.World.NowMs) return;
+        var readers = shards.Where(shard => run.Opening.IsReadBy(shard.Id)).ToList();
+        var key = (receiver, run.Partition);
+        if (readers.Count == 0 || !readers.All(shard => shard.IsFull))
+        {
+            readWhileFull.Remove(key);
+            return;
+        }
+
+        // The hub passes on its whole buffer at once, so the runs of one moment count as one.
+        var (count, lastMs) = readWhileFull.GetValueOrDefault(key);
+        if (lastMs == cluster.World.NowMs) return;
+        readWhileFull[key] = (++count, cluster.World.NowMs);
+        if (count == ReadsWhileFullMax + 1)
+            report(new Finding($"{process.Name}: all readers of {run.Partition} are full, and {count} runs of it were fetched", $"{run.Partition}"));
+    }
+
+    public void Settled(SimulatedProcess process, SimulatedExecutor executor, Action<Finding> report)
+    {
+        if (!cluster.IsHealing) return;
+        foreach (var shard in executor.Core.Running.Where(shard => shard.IsDirty || shard.HasAcknowledged))
         {
             var key = (process.Name, shard.Id, shard.Epoch);
             if (!dirtySince.TryGetValue(key, out var since)) dirtySince.Add(key, cluster.World.NowMs);
@@ -48,7 +72,7 @@ internal sealed class BoundsChecker(Cluster cluster)
     /// <summary>Checks after a commit that the number of idle stations in memory is within the limit.</summary>
     public void OnCommitFinished(SimulatedProcess process, IReadOnlyList<ShardId> shards, Action<Finding> report)
     {
-        foreach (var shard in process.Core.Running.Where(shard => shards.Contains(shard.Id)))
+        foreach (var shard in process.Executors.Running.Where(shard => shards.Contains(shard.Id)))
         {
             if (shard.IsOutdated || shard.IsDirty || shard.IsCommitting || !shard.IsScanned || shard.ArrivalCount > 0
                 || shard.Stations.Count <= cluster.Scenario.StationsMax)

@@ -87,7 +87,7 @@ internal sealed class CallChecker(Cluster cluster)
     {
         foreach (var (key, other) in running)
         {
-            if (key.Process != process.Name || other == call.Id || process.Core.Find(key.Shard) is not { } shard || shard.Epoch != key.Epoch) continue;
+            if (key.Process != process.Name || other == call.Id || process.Executors.Find(key.Shard) is not { } shard || shard.Epoch != key.Epoch) continue;
             if (shard.Calls.IsClosed || shard.Calls.Stuck.Contains((key.Station, key.Module))) continue;
             report(new Finding($"{process.Name}: the last attempt {call.Id} begins while {other} runs", call.Input.Station));
         }

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
 
@@ -54,6 +55,10 @@ internal sealed class Checkers(Cluster cluster)
     /// <summary>What has been found so far; the first ones matter.</summary>
     public IReadOnlyList<Finding> Findings => findings;
 
+    public StreamChecker Streams { get; } = new(cluster);
+
+    public BufferChecker Buffers { get; } = new();
+
     private OutboxChecker Outboxes => outboxes ??= new OutboxChecker(cluster);
 
     /// <summary>
@@ -82,7 +87,7 @@ internal sealed class Checkers(Cluster cluster)
             case BatchTimedOut: BatchesTimedOut++; break;
             case StationsPassivated passivated: Passivated += passivated.Count; break;
             // One who has lost the shard and has not heard of it skips nothing that counts.
-            case SourceSkipped skipped when process.Core.Find(skipped.Shard)?.Epoch == cluster.Store.EpochOf(skipped.Shard):
+            case SourceSkipped skipped when process.Executors.Find(skipped.Shard)?.Epoch == cluster.Store.EpochOf(skipped.Shard):
                 var source = new TopicPartition(skipped.Source.Topic, skipped.Source.Partition);
                 // What its one reader has not read nobody is told.
                 Skipped(source, skipped.From, skipped.To, process.Settings.ReaderOf(source) is null ? skipped.Shard : null);
@@ -161,9 +166,15 @@ internal sealed class Checkers(Cluster cluster)
     public bool IsSkipped(TopicPartition partition, long offset, ShardId? shard = null) =>
         skipped.TryGetValue((partition, offset), out var shards) && (shard is null || shards.Contains(null) || shards.Contains(shard));
 
-    public void Settled(SimulatedProcess process) => bounds.Settled(process, Report);
+    public void Settled(SimulatedProcess process, SimulatedExecutor executor) => bounds.Settled(process, executor, Report);
 
-    public void Read(SimulatedProcess process, RunArrived read) => bounds.Read(process, read, Report);
+    public void Read(SimulatedProcess process, SimulatedExecutor executor, RunArrived read)
+    {
+        bounds.Read(process, executor, read.Run, Report);
+        Streams.Delivered(process, read.Run);
+    }
+
+    public void Fetched(SimulatedProcess process, RoutedRun run) => bounds.Fetched(process, run, Report);
 
     public void Killed(string station, long trigger) => bounds.Killed(station, trigger, Report);
 

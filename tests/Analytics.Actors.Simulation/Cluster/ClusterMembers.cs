@@ -39,7 +39,7 @@ internal sealed partial class Cluster
     private void WaitUntilGone(int node) => World.After(20, () =>
     {
         if (IsWanted(node) || processes[node] is not { } process) return;
-        if (!process.Core.Phases.Any() && !moving.ContainsValue(process) && !shardOwners.ContainsValue(process))
+        if (process.IsStopped && !moving.ContainsValue(process) && !shardOwners.ContainsValue(process))
         {
             process.Crash();
             return;

@@ -69,13 +69,13 @@ internal sealed partial class Cluster
     {
         // The next one begins anew.
         if (!process.IsAlive) return;
-        if (process.IsFrozen || process.IsExpelled)
+        if (process.IsFrozen || process.IsExpelled || !process.Executors.IsIdle)
         {
             PollBarrier(process, isHolding);
             return;
         }
 
-        var waits = process.Core.Alignment;
+        var waits = process.Executors.Alignment;
         if (process.Sources.HasOpened && waits.IsAtBarrier && !isHolding)
         {
             World.Note($"{process.Name} has all shards at the line");

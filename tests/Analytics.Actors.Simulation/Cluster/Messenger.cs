@@ -23,7 +23,7 @@ internal sealed class Messenger(Cluster cluster)
     private void Deliver(ShardMessage message, long afterMs) => World.After(afterMs, () =>
     {
         var shard = new ShardId(message.To);
-        var running = cluster.Alive.Where(process => process.Core.Find(shard) is not null).ToList();
+        var running = cluster.Alive.Where(process => process.Executors.Find(shard) is not null).ToList();
         var receiver = running.Count > 1 && World.Chance(0.5) ? running[World.Random.Next(running.Count)] : cluster.OwnerOf(shard);
         if (receiver is not null && cluster.Network.ToLog(receiver.Node).From) receiver.Handle(new MessageArrived(message));
     });

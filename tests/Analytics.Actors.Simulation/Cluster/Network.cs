@@ -31,8 +31,14 @@ internal sealed class Network(Cluster cluster, int nodes)
 
     public Link ToStore(int node) => stores[node];
 
+    /// <summary>The nodes whose consumers get no response from the brokers, although the nodes reach each other and can produce.</summary>
+    public HashSet<int> FetchesCut { get; } = [];
+
+    public bool CanFetch(int node) => logs[node].IsUp && !FetchesCut.Contains(node);
+
     public void Heal()
     {
+        FetchesCut.Clear();
         foreach (var link in logs.Concat(stores)) link.To = link.From = true;
     }
 

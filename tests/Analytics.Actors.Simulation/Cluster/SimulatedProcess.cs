@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
@@ -9,26 +10,21 @@ using Analytics.Actors.Core.Shards;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// One simulated node process. It runs the production <see cref="NodeCore"/>, reads its sources, and executes its effects on the simulated log, store
-/// and modules, possibly late, twice or never. A crash discards the process state, but records already sent can still arrive. A frozen process queues
-/// its input until it thaws.
+/// One simulated node process. It runs one to four executors behind one fetch hub, and executes their effects on the simulated log, store
+/// and modules, possibly late, twice or never. A crash discards the state of all executors, but records already sent can still arrive. A frozen
+/// process queues its input until it thaws.
 /// </summary>
 internal sealed class SimulatedProcess
 {
+    private const int ExecutorsMax = 4;
+
     private readonly Cluster cluster;
-    private readonly NodeCore core;
     private ShardSettings settings;
     private readonly OutputSender sender;
     private SimulatedProducer producer;
     private bool isRenewing;
-    private readonly Dictionary<(ShardId Shard, Epoch Epoch), List<ShardEvent>> uncommitted = [];
-    private readonly Dictionary<(ShardId Shard, Epoch Epoch, long Number), List<ShardEvent>> committing = [];
-    private readonly Dictionary<ShardId, RecoveredShard> readEarly = [];
     private readonly Queue<Action> waiting = new();
-    private IReadOnlyList<ShardId> inCommit = [];
     private long clockAtDeathMs;
-    private bool isSettlePlanned;
-    private long tickAtMs = long.MaxValue;
 
     public SimulatedProcess(Cluster cluster, int node, int number, ShardSettings settings, bool linesUp = false)
     {
@@ -37,17 +33,9 @@ internal sealed class SimulatedProcess
         this.settings = settings;
         Node = node;
         Name = $"node{node}.{number}";
-        var scenario = cluster.Scenario;
-        core = new NodeCore(new NodeSettings
-        {
-            Shards = settings,
-            Seed = World.Random.Next(),
-            CheckpointIntervalMs = scenario.CheckpointIntervalMs,
-            UrgentIntervalMs = scenario.UrgentIntervalMs,
-            UrgentIntervalMinMs = scenario.UrgentIntervalMs / 2,
-            ReleaseLimitMs = scenario.ReleaseLimitMs,
-        });
-        // Well before brokers do.
+        Executors = new ExecutorGroup(this, World.Random.Next(1, ExecutorsMax + 1));
+        Hub = new HubHost(this);
+        // The sender gives up a producer well before the brokers forget it.
         sender = new OutputSender(cluster.Bug.ForgetsNoProducer ? long.MaxValue : Network.ProducerForgottenMs / 3);
         producer = new SimulatedProducer(cluster, this, 0);
         Sources = new SourceHost(cluster, this);
@@ -66,16 +54,26 @@ internal sealed class SimulatedProcess
     /// <summary>True if the process only aligns all shards at the same positions. See <see cref="Alignment"/>.</summary>
     public bool AlignsShards { get; }
 
-    /// <summary>Kafka's group has given this process up: it said nothing for too long.</summary>
+    /// <summary>The cluster has removed this process, because it was silent for too long.</summary>
     public bool IsExpelled { get; set; }
 
-    /// <summary>Messages to the log that this process has not heard of.</summary>
+    /// <summary>Records that this process has sent and whose delivery report is pending.</summary>
     public List<Sending> Outstanding { get; } = [];
 
     /// <summary>The process's own clock.</summary>
     public long ClockMs => IsAlive ? cluster.ClockOf(Node) : clockAtDeathMs;
 
-    public NodeCore Core => core;
+    public ExecutorGroup Executors { get; }
+
+    public HubHost Hub { get; }
+
+    public CheckpointEvents Events { get; } = new();
+
+    /// <summary>See <see cref="ReadEarly"/>.</summary>
+    public Dictionary<ShardId, RecoveredShard> EarlyReads { get; } = [];
+
+    /// <summary>The last time at which the process or one of its executors was known not to run.</summary>
+    public long HaltedMs { get; set; }
 
     public ShardSettings Settings => settings;
 
@@ -112,16 +110,17 @@ internal sealed class SimulatedProcess
     {
         get
         {
-            if (core.ConfigurationVersion < cluster.Store.Version)
-                yield return $"{Name} runs configuration version {core.ConfigurationVersion} of {cluster.Store.Version}";
+            if (Executors.ConfigurationVersion < cluster.Store.Version)
+                yield return $"{Name} runs configuration version {Executors.ConfigurationVersion} of {cluster.Store.Version}";
             if (IsFrozen || IsExpelled) yield return $"{Name} is frozen or expelled";
+            if (!Executors.IsIdle) yield return $"{Name} has a stalled executor";
             foreach (var waits in Sources.PendingWork) yield return waits;
-            foreach (var (shard, phase) in core.Phases)
+            foreach (var (shard, phase) in Executors.Phases)
             {
                 if (phase != ShardPhase.Running) yield return $"{Name}: shard {shard} is {phase}";
             }
 
-            foreach (var shard in core.Running)
+            foreach (var shard in Executors.Running)
             {
                 if (shard.ArrivalCount > 0 || !shard.IsScanned) yield return $"{Name}: shard {shard.Id} waits for stations";
                 // An answer whose manifest retention took away waits for the next manifest of its partition.
@@ -138,8 +137,8 @@ internal sealed class SimulatedProcess
         }
     }
 
-    /// <summary>Nothing of this process is under way any more: it was told to stop, and has.</summary>
-    public bool IsStopped => !core.Phases.Any();
+    /// <summary>True if the process has no shard and no unhandled message.</summary>
+    public bool IsStopped => Executors.IsIdle && !Executors.Phases.Any();
 
     /// <summary>Runs an action in the process: immediately, after the process thaws, or never if it has crashed.</summary>
     public void Post(Action action)
@@ -151,8 +150,6 @@ internal sealed class SimulatedProcess
 
     /// <summary>Posts an action to the process after one millisecond.</summary>
     public void PostSoon(Action action) => World.After(1, () => Post(action));
-
-    public void HandleSoon(NodeMessage message) => World.After(1, () => Handle(message));
 
     public void Crash()
     {
@@ -174,117 +171,39 @@ internal sealed class SimulatedProcess
     {
         if (!IsAlive || !IsFrozen) return;
         World.Note($"{Name} thaws with {waiting.Count} messages waiting");
-        IsFrozen = false;
+        (IsFrozen, HaltedMs) = (false, World.NowMs);
         while (IsAlive && !IsFrozen && waiting.TryDequeue(out var action)) action();
         cluster.Thawed(this);
     }
 
-    /// <summary>Delivers a message to the core of this process.</summary>
-    public void Handle(NodeMessage message) => Post(() =>
+    /// <summary>Delivers a message to an executor.</summary>
+    /// <param name="to">The executor that waits for the message. If null, the content of the message selects the executors.</param>
+    public void Handle(NodeMessage message, SimulatedExecutor? to = null) => Post(() =>
     {
-        foreach (var heard in cluster.Bug.OnMessage(this, message))
+        foreach (var received in cluster.Bug.OnMessage(this, message))
         {
-            if (!IsAlive) return;
-            List<NodeEffect> effects = [];
-            if (heard is RunArrived read) cluster.Checkers.Read(this, read);
-            core.Handle(heard, ClockMs, effects);
-            if (heard is CommitFinished) cluster.Checkers.OnCommitFinished(this, inCommit);
-            // A host may take several facts before it settles.
-            if (World.Chance(0.7)) core.Settle(ClockMs, effects);
-            else if (!isSettlePlanned)
-            {
-                isSettlePlanned = true;
-                World.After(World.Between(0, 3), () => Post(SettleLater));
-            }
-
-            ExecuteAll(effects);
+            if (received is SourceOpened opened) Hub.Open(opened.Opening);
+            if (to is null) Executors.Route(received);
+            else to.Post(received);
         }
     });
 
-    /// <summary>What the shard told that this checkpoint made lasting.</summary>
-    public IReadOnlyList<ShardEvent> EventsOf(ShardCheckpoint checkpoint) =>
-        committing.TryGetValue((checkpoint.Shard, checkpoint.Epoch, checkpoint.Number), out var events) ? events : [];
+    /// <summary>Returns the shard's events that this checkpoint makes durable.</summary>
+    public IReadOnlyList<ShardEvent> EventsOf(ShardCheckpoint checkpoint) => Events.Of(checkpoint);
 
     /// <summary>For one planted bug: the state as it was when the takeover began.</summary>
-    public RecoveredShard? ReadEarly(ShardId shard) => readEarly.Remove(shard, out var read) ? read : null;
+    public RecoveredShard? ReadEarly(ShardId shard) => EarlyReads.Remove(shard, out var read) ? read : null;
 
-    private void SettleLater()
-    {
-        isSettlePlanned = false;
-        List<NodeEffect> effects = [];
-        core.Settle(ClockMs, effects);
-        ExecuteAll(effects);
-    }
-
-    private void ExecuteAll(List<NodeEffect> effects)
-    {
-        List<ShardEvent> events = [];
-        core.TakeEvents(events);
-        foreach (var happened in events)
-        {
-            cluster.Checkers.OnEvent(this, happened);
-            var epoch = core.Find(happened.Shard)?.Epoch;
-            if (epoch is null) continue;
-            if (!uncommitted.TryGetValue((happened.Shard, epoch.Value), out var list)) uncommitted.Add((happened.Shard, epoch.Value), list = []);
-            list.Add(happened);
-        }
-
-        cluster.Checkers.Settled(this);
-        foreach (var effect in effects.OfType<Commit>())
-        {
-            inCommit = effect.Checkpoints.Select(checkpoint => checkpoint.Shard).ToList();
-            foreach (var checkpoint in effect.Checkpoints)
-            {
-                if (core.Find(checkpoint.Shard) is { } shard && shard.Epoch == checkpoint.Epoch)
-                    cluster.Checkers.Versions[(shard.Id, shard.Epoch)] = shard.ConfigurationVersion;
-                // What it did since its last checkpoint counts for nothing: others do it again.
-                if (core.Find(checkpoint.Shard) is { IsOutdated: true })
-                {
-                    uncommitted.Remove((checkpoint.Shard, checkpoint.Epoch));
-                    committing[(checkpoint.Shard, checkpoint.Epoch, checkpoint.Number)] = [];
-                    continue;
-                }
-
-                // The same checkpoint is ordered again after a failure: what was told since then belongs to the next one.
-                if (committing.ContainsKey((checkpoint.Shard, checkpoint.Epoch, checkpoint.Number))) continue;
-                uncommitted.Remove((checkpoint.Shard, checkpoint.Epoch), out var list);
-                committing.Add((checkpoint.Shard, checkpoint.Epoch, checkpoint.Number), list ?? []);
-            }
-        }
-
-        foreach (var effect in effects)
-        {
-            foreach (var ordered in cluster.Bug.OnEffect(this, effect))
-            {
-                if (World.Chance(cluster.Faults.CrashAtEffect)) Crash();
-                if (!IsAlive) return;
-                Execute(ordered);
-            }
-        }
-
-        PlanTick();
-    }
-
-    private void Execute(NodeEffect effect)
+    /// <summary>Executes an effect of an executor on the components that all executors share.</summary>
+    public void Execute(SimulatedExecutor from, NodeEffect effect)
     {
         switch (effect)
         {
-            case TakeOver takeOver:
-                TakeOverShard(takeOver.Shard);
-                break;
-            case AnnounceShard: break;
             case SendMessage send: Send(send.Message); break;
-            case ReadSource read: Sources.Read(read); break;
-            case PauseSource pause: Sources.Pause(pause); break;
-            case StopSource stop: Sources.Stop(stop); break;
-            case ShardLoad load:
-                LoadRows(load);
-                break;
+            case ReadSource or PauseSource or StopSource or AnnounceShard: Hub.Handle(new ExecutorRequested(from.Index, effect)); break;
+            case IsolationEffect isolation: Executors.Coordinate(from, isolation); break;
             case BeginCall begin:
                 cluster.Modules.Call(this, begin.Call);
-                break;
-            case Commit commit:
-                CommitCheckpoints(commit.Checkpoints);
                 break;
             case SendOutputs send:
                 if (cluster.Bug.SendsWithoutWaiting) SendWithoutWaiting(send);
@@ -298,6 +217,7 @@ internal sealed class SimulatedProcess
                 break;
             case AbandonShard abandon:
                 sender.Abandon(abandon.Shard, abandon.Epoch);
+                Hub.Handle(new ExecutorRequested(from.Index, effect));
                 break;
             case ReadConfiguration:
                 RefreshSoon();
@@ -313,7 +233,7 @@ internal sealed class SimulatedProcess
         }
     }
 
-    /// <summary>A shard of this process tells another one something.</summary>
+    /// <summary>Sends a message from a shard of this process to another shard.</summary>
     public void Send(ShardMessage message)
     {
         World.Log(() =>
@@ -323,7 +243,7 @@ internal sealed class SimulatedProcess
         cluster.Messenger.Send(this, message);
     }
 
-    /// <summary>The producer that takes many ends for a reason of its own; another one follows.</summary>
+    /// <summary>Ends the pipelined producer and replaces it.</summary>
     public void EndProducer() => Post(() =>
     {
         producer.End("it starts again");
@@ -392,104 +312,5 @@ internal sealed class SimulatedProcess
                 if (end == SendStatus.Acknowledged) Handle(new OutputsSent(order.Shard, order.Epoch, entry.Destination, entry.Sequence));
             });
         }
-    }
-
-    // The epoch is raised and committed before anything is read; the answer may be lost, and the epoch stays raised.
-    private void TakeOverShard(ShardId shard)
-    {
-        var store = cluster.Store;
-        var generation = store.Generation;
-        if (cluster.Bug.ReadsBeforeRaising) readEarly[shard] = store.Peek(shard);
-        World.After(World.Between(1, 50), () =>
-        {
-            if (!IsAlive || store.Generation != generation) return;
-            var link = cluster.Network.ToStore(Node);
-            if (!link.To || store.IsDown)
-            {
-                World.After(World.Between(1, 300), () => Handle(new TakeOverFailed(shard, "the store cannot be reached")));
-                return;
-            }
-
-            var isLost = World.Chance(cluster.Faults.TakeOverFails);
-            if (isLost && World.Chance(0.5))
-            {
-                World.After(World.Between(1, 30), () => Handle(new TakeOverFailed(shard, "simulated, the epoch is as it was")));
-                return;
-            }
-
-            var recovered = store.TakeOver(shard, this);
-            World.After(World.Between(1, 50), () => Post(() =>
-            {
-                if (isLost || !link.From) Handle(new TakeOverFailed(shard, "simulated, the epoch was raised"));
-                else if (store.Generation == generation) Handle(new ShardTakenOver(recovered));
-            }));
-        });
-    }
-
-    private void LoadRows(ShardLoad load)
-    {
-        var store = cluster.Store;
-        var generation = store.Generation;
-        World.After(World.Between(1, World.Chance(cluster.Faults.LoadSlow) ? 1_000 : 30), () =>
-        {
-            if (!IsAlive || store.Generation != generation) return;
-            var fails = !cluster.Network.ToStore(Node).IsUp || store.IsDown || World.Chance(cluster.Faults.TakeOverFails);
-            NodeMessage loaded = fails ? new LoadFailed(load, "simulated") : store.Load(load);
-            World.After(World.Between(1, 20), () => Handle(loaded));
-        });
-    }
-
-    private void CommitCheckpoints(IReadOnlyList<ShardCheckpoint> checkpoints)
-    {
-        var store = cluster.Store;
-        var generation = store.Generation;
-        var faults = cluster.Faults;
-        var delay = World.Chance(faults.CommitSlow) ? World.Between(100, 4_000) : World.Between(1, 20);
-        var isGivenUp = World.Chance(faults.CommitLandsLate);
-        if (isGivenUp)
-        {
-            // The connection is lost while the transaction is on its way: the node gives the shards up, and then it commits.
-            World.After(World.Between(1, 20), () => Handle(new CommitUnknown("simulated, on its way")));
-            delay = World.Between(20, 1_500);
-        }
-
-        World.After(delay, () =>
-        {
-            // The order was given: it may reach the store although the process is gone.
-            if (store.Generation != generation || (!IsAlive && World.Chance(0.5))) return;
-            var link = cluster.Network.ToStore(Node);
-            if (!link.To || store.IsDown || World.Chance(faults.CommitFails))
-            {
-                if (!isGivenUp) World.After(World.Between(1, 300), () => Handle(new CommitFailed("simulated")));
-                return;
-            }
-
-            var isLost = !link.From || World.Chance(faults.CommitAnswerLost);
-            if (isLost && !isGivenUp && World.Chance(0.3))
-            {
-                World.After(World.Between(1, 300), () => Handle(new CommitUnknown("simulated, not committed")));
-                return;
-            }
-
-            var outcomes = store.Commit(this, checkpoints);
-            if (isGivenUp) return;
-            World.After(World.Between(1, isLost ? 300 : 20), () => Handle(isLost ? new CommitUnknown("simulated, committed") : new CommitFinished(outcomes)));
-        });
-    }
-
-    // A host looks at its clock at least every 500 ms: it may have been set.
-    private void PlanTick()
-    {
-        if (core.NextDueMs is not { } due) return;
-        var at = World.NowMs + Math.Clamp(due - ClockMs, 1, 500);
-        if (at >= tickAtMs) return;
-        tickAtMs = at;
-        World.After(at - World.NowMs, () => Post(() =>
-        {
-            if (tickAtMs != at) return;
-            tickAtMs = long.MaxValue;
-            if (core.NextDueMs <= ClockMs) Handle(new TimePassed());
-            else SettleLater();
-        }));
     }
 }

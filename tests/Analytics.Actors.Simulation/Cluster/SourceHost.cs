@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
@@ -8,7 +9,7 @@ using Analytics.Actors.Core.Sources;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Opens the source partitions of one simulated process and fetches what its shards request. Production code splits the records and makes all
+/// Opens the source partitions of one simulated process and fetches what its hub requests. Production code splits the records and makes all
 /// decisions from the simulated log and store. Fetched runs can arrive late or twice.
 /// </summary>
 internal sealed class SourceHost
@@ -45,9 +46,9 @@ internal sealed class SourceHost
         {
             foreach (var partition in Partitions)
             {
-                if (!openings.TryGetValue(partition, out var opened) || incarnations[partition] != cluster.Log.Incarnation(partition) || opening.Contains(partition))
+                if (!openings.TryGetValue(partition, out var opened) || !IsCurrent(partition))
                     yield return $"{process.Name}: {partition} is being opened";
-                else foreach (var shard in process.Core.Running.Where(shard => opened.IsReadBy(shard.Id)))
+                else foreach (var shard in process.Executors.Running.Where(shard => opened.IsReadBy(shard.Id)))
                 {
                     if (shard.FetchOffset(opened) is var asked && asked != cluster.Log.End(partition))
                         yield return $"{process.Name}: shard {shard.Id} stands at {asked} of {partition}, which ends at {cluster.Log.End(partition)}, and "
@@ -56,6 +57,10 @@ internal sealed class SourceHost
             }
         }
     }
+
+    /// <summary>True if the process has opened the present incarnation of the partition.</summary>
+    public bool IsCurrent(TopicPartition partition) =>
+        incarnations.TryGetValue(partition, out var opened) && opened == cluster.Log.Incarnation(partition) && !opening.Contains(partition);
 
     /// <summary>A record landed, or the topic was made anew.</summary>
     public void Landed(TopicPartition partition)
@@ -105,7 +110,7 @@ internal sealed class SourceHost
             process.Handle(new PositionsSeen(cluster.Store.ShardPositions()));
         }
 
-        if (cluster.Network.ToLog(process.Node).IsUp || cluster.Bug.SeesNoEnds) SeeEnds();
+        if (cluster.Network.CanFetch(process.Node) || cluster.Bug.SeesNoEnds) SeeEnds();
         SchedulePoll();
     }));
 
@@ -114,6 +119,9 @@ internal sealed class SourceHost
         var seen = new LogEndsSeen(cluster.Sources.ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.Log.End(partition)),
             process.ClockMs);
         World.After(World.Between(1, 100), () => process.Handle(seen));
+        if (process.Hub.Streamed is not { Count: > 0 } streamed) return;
+        var ends = new StreamEndsSeen(streamed.ToDictionary(partition => partition, cluster.Log.End));
+        World.After(World.Between(1, 100), () => process.Hub.Handle(ends));
     }
 
     private void Open(TopicPartition partition)
@@ -123,7 +131,7 @@ internal sealed class SourceHost
 
     private void TryOpen(TopicPartition partition) => World.After(World.Between(1, 30), () => process.Post(() =>
     {
-        var isReached = cluster.Network.ToLog(process.Node).IsUp && cluster.Network.ToStore(process.Node).IsUp && !cluster.Store.IsDown;
+        var isReached = cluster.Network.CanFetch(process.Node) && cluster.Network.ToStore(process.Node).IsUp && !cluster.Store.IsDown;
         if (isReached && Find(partition) is { } opened)
         {
             opening.Remove(partition);
@@ -196,7 +204,7 @@ internal sealed class SourceHost
             reading.IsPlanned = false;
             // Another order supersedes this one.
             if (!readings.TryGetValue((partition, stream), out var current) || current != reading || reading.IsPaused) return;
-            if (!cluster.Network.ToLog(process.Node).IsUp)
+            if (!cluster.Network.CanFetch(process.Node))
             {
                 World.After(World.Between(50, 300), () => process.Post(() => PlanFetch(partition, stream, reading)));
                 return;
@@ -229,7 +237,12 @@ internal sealed class SourceHost
             {
                 IsWarm = record.IsWarm,
             };
-            foreach (var heard in cluster.Bug.OnSource(process, given)) records.Add(PooledRecords.Of(heard));
+            if (reading.Opening.Reader is null) cluster.Checkers.Streams.Fetched(partition, record);
+            foreach (var heard in cluster.Bug.OnSource(process, given))
+            {
+                records.Add(PooledRecords.Of(heard));
+                cluster.Checkers.Buffers.Rented(process, records[^1].Chunk!);
+            }
         }
 
         List<RoutedRun> runs = [];
@@ -241,8 +254,9 @@ internal sealed class SourceHost
     private void Give(RoutedRun run, FetchStream stream)
     {
         World.Log(() => $"{process.Name} has read {run.Partition} {run.From} to {run.To}, {stream}");
-        if (World.Chance(cluster.Faults.RunLate)) World.After(World.Between(1, 2_000), () => process.Handle(new RunArrived(run, stream)));
-        else process.Handle(new RunArrived(run, stream));
+        cluster.Checkers.Fetched(process, run);
+        if (World.Chance(cluster.Faults.RunLate)) World.After(World.Between(1, 2_000), () => process.Hub.Handle(new RunFetched(run, stream)));
+        else process.Hub.Handle(new RunFetched(run, stream));
     }
 
     private sealed class Reading

@@ -1,8 +1,8 @@
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Injects timed external faults: process freezes, network partitions, clock jumps, store outages, backup restores and producer restarts. Injection
-/// stops when the fault phase ends.
+/// Injects timed external faults: process freezes, executor stalls, network partitions, broken streams, clock jumps, store outages, backup restores
+/// and producer restarts. Injection stops when the fault phase ends.
 /// </summary>
 internal sealed class Disturbances(Cluster cluster)
 {
@@ -14,6 +14,17 @@ internal sealed class Disturbances(Cluster cluster)
     {
         var faults = cluster.Faults;
         Repeat(faults.FreezeEveryMs, Freeze);
+        Repeat(faults.StallEveryMs, Stall);
+        Repeat(faults.CutFetchEveryMs, CutFetch);
+        Repeat(faults.StreamBlockEveryMs, BlockStreams);
+        Repeat(faults.StreamBreakEveryMs, () =>
+        {
+            if (AnyProcess() is { } one && AnyProcess() is { } other && one != other) cluster.Relay.Break(one, other);
+        });
+        Repeat(faults.WrongPeersEveryMs, () =>
+        {
+            if (AnyProcess() is { } process) cluster.Relay.Misinform(process, World.Between(100, 5_000));
+        });
         Repeat(faults.ClockJumpEveryMs, SetClock);
         Repeat(faults.CutLogEveryMs, CutLog);
         Repeat(faults.CutStoreEveryMs, CutStore);
@@ -51,6 +62,33 @@ internal sealed class Disturbances(Cluster cluster)
             if (process.IsFrozen) cluster.Expel(process);
         });
         World.After(World.Between(50, 5_000), process.Thaw);
+    }
+
+    private void Stall()
+    {
+        if (AnyProcess()?.Executors.All is { } executors) executors[World.Random.Next(executors.Count)].Stall(World.Between(20, 3_000));
+    }
+
+    // Only one node is cut at a time, so the others can show that they fetch for themselves.
+    private void CutFetch()
+    {
+        if (cluster.Network.FetchesCut.Count > 0) return;
+        var node = World.Random.Next(cluster.Scenario.Nodes);
+        cluster.Network.FetchesCut.Add(node);
+        World.Note($"node {node} cannot fetch");
+        World.After(World.Between(500, 25_000), () =>
+        {
+            if (cluster.Network.FetchesCut.Remove(node)) World.Note($"node {node} can fetch again");
+        });
+    }
+
+    private void BlockStreams()
+    {
+        var (from, to) = (World.Random.Next(cluster.Scenario.Nodes), World.Random.Next(cluster.Scenario.Nodes));
+        var forMs = World.Chance(0.25) ? int.MaxValue : World.Between(100, 6_000);
+        if (from == to) return;
+        cluster.Relay.Block(from, to, forMs);
+        if (World.Chance(0.5)) cluster.Relay.Block(to, from, forMs);
     }
 
     private void CutLog()
@@ -145,8 +183,8 @@ internal sealed class Disturbances(Cluster cluster)
     {
         var station = $"S{World.Random.Next(1, cluster.Scenario.Stations + 1)}";
         var shard = new Core.ShardId(Core.Records.Binary.Murmur2.Partition(station, cluster.Settings.ShardCount));
-        var owner = cluster.Alive.FirstOrDefault(process => !process.IsFrozen && process.Core.Find(shard) is not null);
-        if (owner?.Core.Find(shard) is not { } found) return;
+        var owner = cluster.Alive.FirstOrDefault(process => !process.IsFrozen && process.Executors.Find(shard) is not null);
+        if (owner?.Executors.Find(shard) is not { } found) return;
         var order = new Core.Nodes.StationCommandIssued(++orders, shard, found.Epoch, station, (Core.Outputs.StationCommand)World.Random.Next(1, 4), "sim");
         World.Note($"{owner.Name} is told to {order.Command} {station}, order {order.Number}");
         World.After(World.Between(0, 300), () => owner.Handle(order));

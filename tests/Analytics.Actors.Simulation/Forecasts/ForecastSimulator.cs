@@ -66,7 +66,7 @@ internal static class ForecastSimulator
         for (var limitMs = world.NowMs + Simulator.HealingLimitMs; world.NowMs < limitMs; world.Run(world.NowMs + 250))
         {
             // An owner that has nothing to commit may never learn that the store has a higher epoch, so the newest running owner counts.
-            var shards = cluster.Alive.SelectMany(process => process.Core.Running)
+            var shards = cluster.Alive.SelectMany(process => process.Executors.Running)
                 .GroupBy(shard => shard.Id).Select(owners => owners.MaxBy(shard => shard.Epoch.Value)!).ToList();
             if (shards.Count == cluster.Settings.ShardCount && !cluster.PendingWork.Any()
                 && shards.TrueForAll(shard => shard is { IsDirty: false, IsCommitting: false, IsScanned: true }))

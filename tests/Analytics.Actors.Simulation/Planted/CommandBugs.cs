@@ -34,7 +34,7 @@ internal static class CommandBugs
             },
             OnEffect = (process, effect) =>
             {
-                if (order is not { } early || process.Core.Find(early.Shard)?.Epoch != early.Epoch) return [effect];
+                if (order is not { } early || process.Executors.Find(early.Shard)?.Epoch != early.Epoch) return [effect];
                 order = null;
                 return [new StationCommandEnded(early.Number, StationCommandOutcome.Done), effect];
             },

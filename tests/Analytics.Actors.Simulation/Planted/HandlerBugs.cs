@@ -36,7 +36,7 @@ internal static class HandlerBugs
         }),
         () => new("handler-calls-overlap", "handlers: a timed-out call blocks the next call until its code returns")
         {
-            OnMessage = (process, message) => [message is CallReturned { Releases: false } returned && process.Core.Find(returned.Call.Shard) is { } shard
+            OnMessage = (process, message) => [message is CallReturned { Releases: false } returned && process.Executors.Find(returned.Call.Shard) is { } shard
                 && shard.Handlers.Queues.Any(queue => queue.Calls.Any(call => call.Trigger.Id == returned.Call.Trigger))
                     ? returned with { Releases = true }
                     : message],

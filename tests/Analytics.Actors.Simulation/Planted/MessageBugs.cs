@@ -18,7 +18,7 @@ internal static class MessageBugs
         {
             OnMessage = (process, message) =>
             {
-                if (message is MessageArrived { Message: { Told.Count: > 0 } arrived } && process.Core.Find(new ShardId(arrived.To)) is { IsFull: false })
+                if (message is MessageArrived { Message: { Told.Count: > 0 } arrived } && process.Executors.Find(new ShardId(arrived.To)) is { IsFull: false })
                 {
                     var early = new ShardMessage { StoreId = arrived.StoreId, From = arrived.To, To = arrived.From };
                     foreach (var told in arrived.Told) early.Heard.Add(new Heard { Lane = told.Lane, UpTo = told.Sequence });

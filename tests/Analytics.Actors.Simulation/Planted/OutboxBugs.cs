@@ -33,7 +33,8 @@ internal static class OutboxBugs
             {
                 if (effect is SendOutputs send)
                 {
-                    foreach (var entry in send.Entries) process.HandleSoon(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
+                    foreach (var entry in send.Entries)
+                        process.PostSoon(() => process.Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence)));
                 }
 
                 return [effect];

@@ -33,19 +33,8 @@ internal static class OwnershipBugs
 
     private static CommitFinished AllCommitted(int count) => new(Enumerable.Repeat(CheckpointOutcome.Committed, count).ToList());
 
-    private static PlantedBug Outcome(string name, string breaks, Func<NodeMessage, bool> isTaken)
-    {
-        var underWay = new Dictionary<string, int>();
-        return new PlantedBug(name, breaks)
-        {
-            OnEffect = (process, effect) =>
-            {
-                if (effect is Commit commit) underWay[process.Name] = commit.Checkpoints.Count;
-                return [effect];
-            },
-            OnMessage = (process, message) => [isTaken(message) ? AllCommitted(underWay[process.Name]) : message],
-        };
-    }
+    private static PlantedBug Outcome(string name, string breaks, Func<NodeMessage, bool> isTaken) =>
+        new(name, breaks) { OnCommitEnded = (count, outcome) => isTaken(outcome) ? AllCommitted(count) : outcome };
 
     // It waits for somebody else to take the shard over, but Kafka has given it to nobody else.
     private static PlantedBug FencedNeverReturns()

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -19,6 +20,27 @@ internal record PlantedBug(string Name, string Breaks)
 
     /// <summary>What a host hears instead of an order of its node.</summary>
     public Func<SimulatedProcess, NodeEffect, IEnumerable<NodeEffect>> OnEffect { get; init; } = (_, effect) => [effect];
+
+    /// <summary>Replaces the outcome of a commit with this many checkpoints.</summary>
+    public Func<int, NodeMessage, NodeMessage> OnCommitEnded { get; init; } = (_, outcome) => outcome;
+
+    /// <summary>Replaces a message for the fetch hub. Null drops it.</summary>
+    public Func<SimulatedProcess, HubMessage, HubMessage?> OnHubMessage { get; init; } = (_, message) => message;
+
+    /// <summary>Changes the effects with which the fetch hub responds to one message.</summary>
+    public Action<List<NodeEffect>> OnHubEffects { get; init; } = _ => { };
+
+    /// <summary>Gives the fetch hub other limits than the checkers know.</summary>
+    public Func<FetchLimits, FetchLimits> OnHubLimits { get; init; } = limits => limits;
+
+    /// <summary>The buffer of a relay message is reused as soon as the message is decoded.</summary>
+    public bool ReleasesFramesEarly { get; init; }
+
+    /// <summary>A relay does not release a run that it has sent.</summary>
+    public bool KeepsSentRuns { get; init; }
+
+    /// <summary>Each executor isolates calls as if it were the only executor of its process.</summary>
+    public bool IsolatesPerExecutor { get; init; }
 
     /// <summary>What a reader takes apart instead of a source record.</summary>
     public Func<SimulatedProcess, LogRecord, IEnumerable<LogRecord>> OnSource { get; init; } = (_, record) => [record];

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Sources;
 
@@ -37,6 +38,10 @@ internal static class SourceBugs
         {
             OnEffect = (_, effect) => effect is ReadSource { Stream: FetchStream.Behind } ? [] : [effect],
         },
+        () => new("nothing-for-the-executor-behind", "3: an executor that is behind gets a fetch of its own")
+        {
+            OnHubEffects = effects => effects.RemoveAll(effect => effect is ReadSource { Stream: FetchStream.Behind }),
+        },
         () => new("source-read-by-nobody-after-takeover", "2: what a shard has read in part is read on by its next owner")
         {
             OnEffect = (_, effect) => effect is ReadSource { From: > 0 } ? [] : [effect],
@@ -56,10 +61,10 @@ internal static class SourceBugs
 
     private static PlantedBug InRuns(string name, string breaks, Action<RoutedRun> change) => new(name, breaks)
     {
-        OnMessage = (_, message) =>
+        OnHubMessage = (_, message) =>
         {
-            if (message is RunArrived read) change(read.Run);
-            return [message];
+            if (message is RunFetched fetched) change(fetched.Run);
+            return message;
         },
     };
 

@@ -45,7 +45,7 @@ internal static class TelemetrySimulator
     {
         for (var limitMs = world.NowMs + Simulator.HealingLimitMs; world.NowMs < limitMs; world.Run(world.NowMs + 250))
         {
-            var shards = cluster.Alive.SelectMany(process => process.Core.Running).ToList();
+            var shards = cluster.Alive.SelectMany(process => process.Executors.Running).ToList();
             if (shards.Count == cluster.Settings.ShardCount && shards.TrueForAll(shard => IsSettled(cluster, shard)) && !cluster.PendingWork.Any()
                 && !WindowRows(cluster).Any(row => IsDeviceRow(row) && WindowState.Parser.ParseFrom(row.State).Lookup is { Held.Count: > 0 }))
                 return true;
@@ -61,7 +61,7 @@ internal static class TelemetrySimulator
     private static void VerifyStationCount(Cluster cluster)
     {
         var stored = WindowRows(cluster).Where(row => !IsDeviceRow(row)).Select(row => StationRows.StationOf(row.Key)).Distinct().Count();
-        var counted = cluster.Alive.SelectMany(process => process.Core.Running).Sum(shard => shard.StationCount);
+        var counted = cluster.Alive.SelectMany(process => process.Executors.Running).Sum(shard => shard.StationCount);
         if (counted != stored) cluster.Checkers.Report(new Finding($"the shards count {counted} stations, and the store has windows of {stored}"));
     }
 

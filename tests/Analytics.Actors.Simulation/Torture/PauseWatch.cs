@@ -30,10 +30,10 @@ internal sealed class PauseWatch(Cluster cluster)
         var now = cluster.World.NowMs;
         foreach (var process in cluster.Alive)
         {
-            foreach (var (shard, phase) in process.Core.Phases)
+            foreach (var (shard, phase) in process.Executors.Phases)
             {
                 if (phase != ShardPhase.Running || cluster.OwnerOf(shard) != process) continue;
-                var running = process.Core.Find(shard)!;
+                var running = process.Executors.Find(shard)!;
                 var sources = cluster.Sources.Where(source => !cluster.Settings.IsKeyed(source.Topic) || source.Partition == shard.Value).ToList();
                 var next = sources.Sum(source => running.PositionOf(source) ?? 0);
                 var isBehind = next < sources.Sum(cluster.Log.End);

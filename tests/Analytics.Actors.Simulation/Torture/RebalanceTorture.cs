@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Simulation;
@@ -24,7 +25,7 @@ internal static class RebalanceTorture
         {
             Shards = random.Next(6, 25), Stations = random.Next(20, 60), Records = random.Next(150, 400), Poisons = 0,
             CallsMax = 10_000, OutboxBytesMax = 16 * 1024 * 1024,
-            StationsMax = 10_000, RetainedStationsMax = 100_000, ArrivalsMax = 10_000,
+            StationsMax = 10_000, RetainedStationsMax = 100_000, ArrivalsMax = 10_000, Fetching = FetchLimits.Default,
         };
         var settings = new ShardSettings
         {

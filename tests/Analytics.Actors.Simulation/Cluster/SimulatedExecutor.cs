@@ -1,0 +1,164 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Shards;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>One shard executor of a process: a mailbox and a production <see cref="NodeCore"/>. It can stall while the other executors continue.</summary>
+internal sealed class SimulatedExecutor
+{
+    // With this many runs, the mailbox counts as full.
+    private const int QueuedRunsMax = 2;
+
+    private readonly Cluster cluster;
+    private readonly SimulatedProcess process;
+    private readonly Mailbox mailbox;
+    private readonly StoreClient store;
+    private IReadOnlyList<ShardId> inCommit = [];
+    private bool isSettlePlanned;
+    private long tickAtMs = long.MaxValue;
+    private int queuedRuns;
+
+    public SimulatedExecutor(SimulatedProcess process, int index, int count)
+    {
+        (cluster, this.process, Index) = (process.Cluster, process, index);
+        mailbox = new Mailbox(process);
+        store = new StoreClient(cluster, process, this);
+        var scenario = cluster.Scenario;
+        Core = new NodeCore(new NodeSettings
+        {
+            Shards = process.Settings,
+            Seed = World.Random.Next(),
+            CheckpointIntervalMs = scenario.CheckpointIntervalMs,
+            UrgentIntervalMs = scenario.UrgentIntervalMs,
+            UrgentIntervalMinMs = scenario.UrgentIntervalMs / 2,
+            ReleaseLimitMs = scenario.ReleaseLimitMs,
+            Executors = cluster.Bug.IsolatesPerExecutor ? 1 : count,
+            Fetching = scenario.Fetching,
+        });
+    }
+
+    public int Index { get; }
+
+    public NodeCore Core { get; }
+
+    public bool IsIdle => mailbox.IsIdle;
+
+    public bool IsCongested => mailbox.IsStalled && queuedRuns >= QueuedRunsMax;
+
+    private World World => cluster.World;
+
+    public void Post(NodeMessage message)
+    {
+        if (message is RunArrived) queuedRuns++;
+        mailbox.Post(() => Handle(message));
+    }
+
+    public void Stall(long forMs)
+    {
+        if (mailbox.IsStalled) return;
+        World.Note($"{process.Name}: executor {Index} stalls for {forMs} ms");
+        process.HaltedMs = Math.Max(process.HaltedMs, World.NowMs + forMs);
+        mailbox.Stall();
+        World.After(forMs, () => process.Post(() =>
+        {
+            mailbox.Resume();
+            process.Hub.CheckCongestion();
+        }));
+    }
+
+    private void Handle(NodeMessage message)
+    {
+        List<NodeEffect> effects = [];
+        if (message is RunArrived read)
+        {
+            queuedRuns--;
+            cluster.Checkers.Read(process, this, read);
+        }
+
+        Core.Handle(message, process.ClockMs, effects);
+        if (message is CommitFinished) cluster.Checkers.OnCommitFinished(process, inCommit);
+        // A host may handle several messages before it settles.
+        if (World.Chance(0.7)) Core.Settle(process.ClockMs, effects);
+        else if (!isSettlePlanned)
+        {
+            isSettlePlanned = true;
+            After(World.Between(0, 3), Settle);
+        }
+
+        ExecuteAll(effects);
+    }
+
+    private void After(long delayMs, Action action) => World.After(delayMs, () => process.Post(() => mailbox.Post(action)));
+
+    private void Settle()
+    {
+        isSettlePlanned = false;
+        List<NodeEffect> effects = [];
+        Core.Settle(process.ClockMs, effects);
+        ExecuteAll(effects);
+    }
+
+    private void ExecuteAll(List<NodeEffect> effects)
+    {
+        Observe(effects);
+        foreach (var effect in effects)
+        {
+            foreach (var ordered in cluster.Bug.OnEffect(process, effect))
+            {
+                if (World.Chance(cluster.Faults.CrashAtEffect)) process.Crash();
+                if (!process.IsAlive) return;
+                switch (ordered)
+                {
+                    case TakeOver takeOver: store.TakeOverShard(takeOver.Shard); break;
+                    case ShardLoad load: store.LoadRows(load); break;
+                    case Commit commit: store.CommitCheckpoints(commit.Checkpoints); break;
+                    default: process.Execute(this, ordered); break;
+                }
+            }
+        }
+
+        PlanTick();
+    }
+
+    private void Observe(List<NodeEffect> effects)
+    {
+        List<ShardEvent> events = [];
+        Core.TakeEvents(events);
+        foreach (var happened in events)
+        {
+            cluster.Checkers.OnEvent(process, happened);
+            if (Core.Find(happened.Shard) is { } shard) process.Events.Add(happened, shard.Epoch);
+        }
+
+        cluster.Checkers.Settled(process, this);
+        foreach (var effect in effects)
+        {
+            if (effect is not Commit commit) continue;
+            inCommit = [.. commit.Checkpoints.Select(checkpoint => checkpoint.Shard)];
+            foreach (var checkpoint in commit.Checkpoints)
+            {
+                var shard = Core.Find(checkpoint.Shard);
+                if (shard?.Epoch == checkpoint.Epoch) cluster.Checkers.Versions[(shard.Id, shard.Epoch)] = shard.ConfigurationVersion;
+                process.Events.Requested(checkpoint, shard);
+            }
+        }
+    }
+
+    // A host reads its clock at least every 500 ms, because the clock may have been set.
+    private void PlanTick()
+    {
+        if (Core.NextDueMs is not { } due) return;
+        var at = World.NowMs + Math.Clamp(due - process.ClockMs, 1, 500);
+        if (at >= tickAtMs) return;
+        tickAtMs = at;
+        After(at - World.NowMs, () =>
+        {
+            if (tickAtMs != at) return;
+            tickAtMs = long.MaxValue;
+            if (Core.NextDueMs <= process.ClockMs) Handle(new TimePassed());
+            else Settle();
+        });
+    }
+}
