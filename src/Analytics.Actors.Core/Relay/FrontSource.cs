@@ -23,8 +23,8 @@ internal sealed class FrontSource(SharedFetch fetch)
     /// <summary>How long after <see cref="FailedMs"/> the next subscription may be requested.</summary>
     public long BackoffMs { get; set; }
 
-    /// <summary>The log end offset that the brokers last reported to this node.</summary>
-    public long LogEnd { get; set; }
+    /// <summary>The log end offset that the brokers last reported to this node, or null before the first report.</summary>
+    public long? LogEnd { get; set; }
 
     public bool MaySubscribe(long nowMs) => Math.Abs(nowMs - FailedMs) >= BackoffMs;
 

@@ -27,7 +27,7 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
 
     /// <summary>Returns the log end offset of a partition that has a subscription; otherwise null.</summary>
     public long? EndOf(TopicPartition partition) =>
-        sources.GetValueOrDefault(partition) is { Subscription: not null, LogEnd: > 0 } source ? source.LogEnd : null;
+        sources.GetValueOrDefault(partition) is { Subscription: not null } source ? source.LogEnd : null;
 
     public void Read(SharedFetch fetch, long nowMs, List<NodeEffect> effects)
     {
@@ -92,7 +92,7 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
     {
         foreach (var (partition, end) in ends)
         {
-            if (sources.TryGetValue(partition, out var source)) source.LogEnd = Math.Max(source.LogEnd, end);
+            if (sources.TryGetValue(partition, out var source)) source.LogEnd = Math.Max(source.LogEnd ?? 0, end);
         }
     }
 
@@ -142,7 +142,7 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
         {
             Accept(source, effects);
             (subscription.ReceivedTo, subscription.StalledMs) = (Math.Max(subscription.ReceivedTo, run.To), null);
-            source.LogEnd = Math.Max(source.LogEnd, run.To + run.Behind);
+            source.LogEnd = Math.Max(source.LogEnd ?? 0, run.To + run.Behind);
             run.Bind(source.Fetch.Opening);
             fetches.Read(run, FetchStream.Front, nowMs, effects);
         }

@@ -129,7 +129,7 @@ internal sealed class NodeServer(NodeHost host, ILoggerFactory logging) : IAsync
 
     private async Task WriteMetricsAsync(HttpContext context)
     {
-        await sampler.SampleAsync(SampleLimit).ConfigureAwait(false);
+        await sampler.SampleAsync(node.QueryTimeout(SampleLimit)).ConfigureAwait(false);
         context.Response.ContentType = PrometheusText.ContentType;
         await context.Response.WriteAsync(node.Observer.Metrics.Text.Render(), context.RequestAborted).ConfigureAwait(false);
     }
