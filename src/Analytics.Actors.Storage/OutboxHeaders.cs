@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -21,20 +20,29 @@ internal static class OutboxHeaders
 
     public static string Write(IReadOnlyList<KeyValuePair<string, string>> headers)
     {
-        if (headers.Count == 0) return "[]";
-        if (IsPlain(headers)) return WritePlain(headers);
         using var text = new PooledBuffer();
-        using (var json = new Utf8JsonWriter(text, Options))
-        {
-            json.WriteStartArray();
-            foreach (var (name, value) in headers)
-            {
-                json.WriteStringValue(name);
-                json.WriteStringValue(value);
-            }
-            json.WriteEndArray();
-        }
+        Write(headers, text);
         return Encoding.UTF8.GetString(text.Written);
+    }
+
+    /// <summary>Appends the headers as UTF-8.</summary>
+    public static void Write(IReadOnlyList<KeyValuePair<string, string>> headers, PooledBuffer text)
+    {
+        if (IsPlain(headers))
+        {
+            WritePlain(headers, text);
+            return;
+        }
+
+        using var json = new Utf8JsonWriter(text, Options);
+        json.WriteStartArray();
+        foreach (var (name, value) in headers)
+        {
+            json.WriteStringValue(name);
+            json.WriteStringValue(value);
+        }
+
+        json.WriteEndArray();
     }
 
     private static bool IsPlain(IReadOnlyList<KeyValuePair<string, string>> headers)
@@ -44,19 +52,15 @@ internal static class OutboxHeaders
         return true;
     }
 
-    private static string WritePlain(IReadOnlyList<KeyValuePair<string, string>> headers)
+    private static void WritePlain(IReadOnlyList<KeyValuePair<string, string>> headers, PooledBuffer text)
     {
-        var text = new DefaultInterpolatedStringHandler(0, 0);
         for (var index = 0; index < headers.Count; index++)
         {
-            text.AppendLiteral(index == 0 ? "[\"" : "\",\"");
-            text.AppendLiteral(headers[index].Key);
-            text.AppendLiteral("\",\"");
-            text.AppendLiteral(headers[index].Value);
+            Encoding.UTF8.GetBytes(headers[index].Key, text.Add(index == 0 ? "[\""u8 : "\",\""u8));
+            Encoding.UTF8.GetBytes(headers[index].Value, text.Add("\",\""u8));
         }
 
-        text.AppendLiteral("\"]");
-        return text.ToStringAndClear();
+        text.Add(headers.Count == 0 ? "[]"u8 : "\"]"u8);
     }
 
     public static IReadOnlyList<KeyValuePair<string, string>> Read(string text)

@@ -1,6 +1,8 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Storage;
 
@@ -44,23 +46,25 @@ internal static class OutboxRows
             INSERT INTO outbox (shard, topic, partition, last_sequence, key, value, headers, timestamp_ms, earlier_count, earlier)
             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
             """);
-        using var earlier = new MemoryStream();
-        using var writer = new BinaryWriter(earlier);
+        using PooledBuffer earlier = new(), headers = new();
+        List<OutboxEntry> entries = [];
         foreach (var checkpoint in checkpoints)
         {
-            foreach (var entries in ByDestination(checkpoint.OutboxAdded))
+            entries.Clear();
+            entries.AddRange(checkpoint.OutboxAdded);
+            entries.Sort(static (left, right) => (left.Destination, left.Sequence).CompareTo((right.Destination, right.Sequence)));
+            for (var rest = CollectionsMarshal.AsSpan(entries); !rest.IsEmpty;)
             {
-                for (var rest = CollectionsMarshal.AsSpan(entries); !rest.IsEmpty;)
-                {
-                    var count = CountEarlier(rest);
-                    earlier.SetLength(0);
-                    foreach (var entry in rest[..count]) Pack(entry, writer);
-                    var last = rest[count];
-                    insert.Add(
-                        checkpoint.Shard.Value, last.Destination.Topic, last.Destination.Partition, last.Sequence, last.Key, last.Value,
-                        OutboxHeaders.Write(last.Headers), last.TimestampMs, count, count == 0 ? null : earlier.ToArray());
-                    rest = rest[(count + 1)..];
-                }
+                var count = CountEarlier(rest);
+                var last = rest[count];
+                earlier.Clear();
+                headers.Clear();
+                foreach (var entry in rest[..count]) Pack(entry, earlier);
+                OutboxHeaders.Write(last.Headers, headers);
+                insert.Add(
+                    checkpoint.Shard.Value, last.Destination.Topic, last.Destination.Partition, last.Sequence, last.Key, last.Value,
+                    SqlValue.TextIn(headers), last.TimestampMs, count, SqlValue.BytesIn(earlier));
+                rest = rest[(count + 1)..];
             }
         }
     }
@@ -73,36 +77,38 @@ internal static class OutboxRows
         """,
         EntriesOf, shard.Value);
 
-    private static Dictionary<TopicPartition, List<OutboxEntry>>.ValueCollection ByDestination(IReadOnlyList<OutboxEntry> entries)
-    {
-        Dictionary<TopicPartition, List<OutboxEntry>> lanes = [];
-        foreach (var entry in entries) (CollectionsMarshal.GetValueRefOrAddDefault(lanes, entry.Destination, out _) ??= []).Add(entry);
-        return lanes.Values;
-    }
-
     private static int CountEarlier(ReadOnlySpan<OutboxEntry> entries)
     {
         var (count, bytes) = (0, 0L);
         while (count < Math.Min(EarlierMax, entries.Length - 1) && entries[count + 1].Sequence == entries[count].Sequence + 1
-            && (bytes += entries[count].Value.Length) <= EarlierBytesMax) count++;
+            && entries[count + 1].Destination == entries[count].Destination && (bytes += entries[count].Value.Length) <= EarlierBytesMax) count++;
         return count;
     }
 
-    private static void Pack(OutboxEntry entry, BinaryWriter to)
+    private static void Pack(OutboxEntry entry, PooledBuffer to)
     {
-        to.Write7BitEncodedInt64(entry.TimestampMs);
-        to.Write7BitEncodedInt(entry.Key is null ? 0 : entry.Key.Length + 1);
-        to.Write(entry.Key ?? []);
-        to.Write7BitEncodedInt(entry.Value.Length);
-        to.Write(entry.Value);
-        var headers = entry.Headers.Count;
-        to.Write7BitEncodedInt(headers);
-        for (var index = 0; index < headers; index++)
+        Pack(entry.TimestampMs, to);
+        Pack(entry.Key is null ? 0 : entry.Key.Length + 1, to);
+        Pack(entry.Value.Length, to.Add(entry.Key));
+        Pack(entry.Headers.Count, to.Add(entry.Value));
+        for (var index = 0; index < entry.Headers.Count; index++)
         {
-            var (name, value) = entry.Headers[index];
-            to.Write(name);
-            to.Write(value);
+            Pack(entry.Headers[index].Key, to);
+            Pack(entry.Headers[index].Value, to);
         }
+    }
+
+    private static void Pack(string text, PooledBuffer to)
+    {
+        Pack(Encoding.UTF8.GetByteCount(text), to);
+        Encoding.UTF8.GetBytes(text, to);
+    }
+
+    private static void Pack(long number, PooledBuffer to)
+    {
+        var rest = (ulong)number;
+        for (; rest >= 0x80; rest >>= 7) to.Add([(byte)(rest | 0x80)]);
+        to.Add([(byte)rest]);
     }
 
     private static List<OutboxEntry> EntriesOf(ISqlRow row)

@@ -1,3 +1,6 @@
+using System.Text;
+using Analytics.Actors.Core.Records.Binary;
+
 namespace Analytics.Actors.Storage;
 
 /// <summary>A typed SQL parameter. Each database binds it in its own way, and binding it for SQLite needs no boxing.</summary>
@@ -23,8 +26,17 @@ internal readonly struct SqlValue
     /// <summary>Of the types up to <see cref="Kind.Boolean"/>; null where there is none.</summary>
     public long? Number => Type == Kind.Optional ? (long?)reference : number;
     public double Real => BitConverter.Int64BitsToDouble(number);
-    public string? Text => (string?)reference;
-    public byte[]? Bytes => (byte[]?)reference;
+    public string? Text => reference is PooledBuffer buffer ? Encoding.UTF8.GetString(buffer.Written) : (string?)reference;
+    public byte[]? Bytes => reference is PooledBuffer buffer ? buffer.ToArray() : (byte[]?)reference;
+
+    /// <summary>The buffer that holds the value, or null. A database that binds values immediately can read it without a copy.</summary>
+    public PooledBuffer? Buffer => reference as PooledBuffer;
+
+    /// <summary>Refers to the UTF-8 text in a buffer. The buffer must not be empty, and may be reused after the value has been added to a session.</summary>
+    public static SqlValue TextIn(PooledBuffer buffer) => new(Kind.Text, buffer);
+
+    /// <summary>Like <see cref="TextIn"/>, but for bytes. An empty buffer means null.</summary>
+    public static SqlValue BytesIn(PooledBuffer buffer) => new(Kind.Bytes, buffer.Written.IsEmpty ? null : buffer);
 
     /// <summary>A text that may hold U+0000, which PostgreSQL's text cannot: there the column has its bytes.</summary>
     public static SqlValue Key(string text) => new(Kind.Key, text);

@@ -16,6 +16,7 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
 
     private readonly sqlite3 database;
     private readonly sqlite3_stmt statement;
+    private string lastText = "";
 
     public SqliteStatement(sqlite3 database, string sql)
     {
@@ -67,7 +68,14 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
     public bool IsNull(int column) => raw.sqlite3_column_type(statement, column) == raw.SQLITE_NULL;
 
     /// <summary>Read by length and not up to the first zero byte: an id may hold U+0000.</summary>
-    public string Text(int column) => Utf8.GetString(raw.sqlite3_column_blob(statement, column));
+    // Consecutive rows often repeat a topic name. Nodes poll the positions of all shards, so the rows share one string.
+    public string Text(int column)
+    {
+        const int SharedLengthMax = 256;
+        var bytes = raw.sqlite3_column_blob(statement, column);
+        if (bytes.Length > SharedLengthMax) return Utf8.GetString(bytes);
+        return Ascii.Equals(bytes, lastText) ? lastText : lastText = Utf8.GetString(bytes);
+    }
 
     public string Key(int column) => Text(column);
 
@@ -82,6 +90,8 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
             ref readonly var value = ref values[i];
             Check(value.Type switch
             {
+                SqlValue.Kind.Text when value.Buffer is { } text => raw.sqlite3_bind_text(statement, i + 1, text.Written),
+                SqlValue.Kind.Bytes when value.Buffer is { } blob => raw.sqlite3_bind_blob(statement, i + 1, blob.Written),
                 SqlValue.Kind.Text or SqlValue.Kind.Key => Bind(i + 1, value.Text!),
                 SqlValue.Kind.Bytes => value.Bytes is { } bytes ? raw.sqlite3_bind_blob(statement, i + 1, bytes) : raw.sqlite3_bind_null(statement, i + 1),
                 SqlValue.Kind.Real => raw.sqlite3_bind_double(statement, i + 1, value.Real),
