@@ -216,10 +216,13 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     // No position of the old log is one of the new.
     private void TakeRecreated()
     {
-        while (recreation.TryTake(out var topic))
-        {
-            foreach (var state in assigned.Values.Where(state => state.Partition.Topic == topic).ToList())
-                ReportOutOfRange(state, "the topic was deleted and re-created.");
-        }
+        while (recreation.TryTake(out var topic)) ReportRecreated(topic);
+    }
+
+    // A separate method, because the closure would otherwise be allocated by every poll.
+    private void ReportRecreated(string topic)
+    {
+        foreach (var state in assigned.Values.Where(state => state.Partition.Topic == topic).ToList())
+            ReportOutOfRange(state, "the topic was deleted and re-created.");
     }
 }

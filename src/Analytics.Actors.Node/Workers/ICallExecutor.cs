@@ -8,7 +8,7 @@ namespace Analytics.Actors.Node.Workers;
 internal interface ICallExecutor
 {
     /// <summary>Takes calls, and runs each in its turn. A place that is closed takes none.</summary>
-    /// <param name="orders">All that there are at the moment: whoever is woken for each of them does little else.</param>
+    /// <param name="orders">All calls that are ready, so that they share one wake-up. The caller reuses the list.</param>
     /// <param name="answer">Called on a thread of the place; again where the call's time was up first.</param>
     void Enqueue(IReadOnlyList<ModuleCall> orders, Action<ModuleCall, CallReport> answer);
 

@@ -11,6 +11,10 @@ namespace Analytics.Actors.Node.Hosting.Calls;
 /// </summary>
 internal sealed class ModulePool : IDisposable
 {
+    // Every shard executor calls Begin on its own thread.
+    [ThreadStatic]
+    private static (HashSet<string> Begun, List<ModuleCall> OfModule)? scratch;
+
     private readonly Lock gate = new();
     private readonly Dictionary<string, CallThreads> pools = new(StringComparer.Ordinal);
     private readonly IReadOnlyDictionary<string, int> limits;
@@ -82,10 +86,23 @@ internal sealed class ModulePool : IDisposable
     /// <summary>Starts the calls, preserving their order within each module.</summary>
     public void Begin(IReadOnlyList<ModuleCall> calls)
     {
-        foreach (var ofModule in calls.GroupBy(call => call.Module.Name))
+        var (begun, ofModule) = scratch ??= ([], []);
+        begun.Clear();
+        for (var first = 0; first < calls.Count; first++)
         {
-            if (gatherer is not null && ofModule.First().Module is { MaxStations: > 1 } vectorized) gatherer.Add(vectorized, ofModule);
-            else Start([.. ofModule]);
+            var module = calls[first].Module;
+            if (!begun.Add(module.Name)) continue;
+            try
+            {
+                for (var index = first; index < calls.Count; index++)
+                    if (calls[index].Module.Name == module.Name) ofModule.Add(calls[index]);
+                if (gatherer is not null && module.MaxStations > 1) gatherer.Add(module, ofModule);
+                else Start(ofModule);
+            }
+            finally
+            {
+                ofModule.Clear();
+            }
         }
     }
 

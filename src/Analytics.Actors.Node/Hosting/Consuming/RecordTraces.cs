@@ -24,8 +24,12 @@ internal sealed class RecordTraces(string group, double ratio, Func<ShardId, boo
     /// <summary>Creates spans for the records of a run that affect this node's shards.</summary>
     public void Trace(TopicPartition partition, RoutedRun run)
     {
-        if (Traces.IsEnabled) run.Trace(isHere, (offset, timestampMs, own) => Continue(partition, offset, timestampMs, own));
+        if (Traces.IsEnabled) run.Trace(isHere, ContinueIn(partition));
     }
+
+    // A separate method, because the closure would otherwise be allocated for every run, even without tracing.
+    private Func<long, long, string?, string?> ContinueIn(TopicPartition partition) =>
+        (offset, timestampMs, own) => Continue(partition, offset, timestampMs, own);
 
     private string? Continue(TopicPartition partition, long offset, long timestampMs, string? own)
     {

@@ -44,6 +44,11 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
 
     // The headers of the entry that is being sent.
     private readonly List<RecordHeader> headers = [];
+
+    // Decide sorts its sends by the rank of their partition (high 32 bits) and then by their index (low 32 bits).
+    private readonly Dictionary<OutputSender.Destination, int> ranks = [];
+    private readonly List<long> sortKeys = [];
+    private List<OutputSend>? spareList;
     private PartitionProducer? batching;
     private bool isRenewing;
 
@@ -119,11 +124,34 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         lock (gate)
         {
             if (isDisposed) return;
-            List<OutputSend> sends = [];
+            var sends = TakeList();
             decide(sends, NowMs);
-            foreach (var toPartition in sends.GroupBy(send => send.Channel.Destination))
-                foreach (var send in toPartition) Produce(send);
+            sortKeys.Clear();
+            ranks.Clear();
+            for (var index = 0; index < sends.Count; index++)
+            {
+                ranks.TryAdd(sends[index].Channel.Destination, ranks.Count);
+                sortKeys.Add(((long)ranks[sends[index].Channel.Destination] << 32) | (uint)index);
+            }
+
+            sortKeys.Sort();
+            foreach (var key in sortKeys) Produce(sends[(int)key]);
+            Return(sends);
         }
+    }
+
+    // A send that is refused at once reports its outcome on the same thread, so a second list may be needed while the first is in use.
+    private List<OutputSend> TakeList()
+    {
+        var list = spareList ?? [];
+        spareList = null;
+        return list;
+    }
+
+    private void Return(List<OutputSend> list)
+    {
+        list.Clear();
+        spareList = list;
     }
 
     private void Produce(OutputSend send)
@@ -170,7 +198,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         {
             var (name, value) = entry.Headers[index];
             if (name == Header.TraceParent) (traces ??= []).Add(value);
-            else headers.Add(new RecordHeader(name, Encoding.UTF8.GetBytes(value)));
+            // The key of a batch's upload is the batch id, which is also a header.
+            else headers.Add(new RecordHeader(name, entry.Key is { } key && Ascii.Equals(key, value) ? key : Encoding.UTF8.GetBytes(value)));
         }
 
         if (traces is null) return null;
@@ -200,7 +229,7 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         lock (gate)
         {
             if (isDisposed) return;
-            var (sends, nowMs) = (new List<OutputSend>(), NowMs);
+            var (sends, nowMs) = (TakeList(), NowMs);
             if (end == SendStatus.Acknowledged && send.Mode == SendMode.Pipelined) failures = 0;
             if (outcome.IsForbidden && send.Mode == SendMode.Pipelined) Renew(send.Producer, outcome, nowMs, sends);
             var verdict = sender.Complete(send, end, nowMs, sends);
@@ -217,6 +246,7 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             }
 
             foreach (var next in sends) Produce(next);
+            Return(sends);
         }
     }
 
