@@ -32,6 +32,8 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
         ["push"] = () => new Push(bytesMax: 15_000),
         ["input-after-push"] = () => new Input(isAfterPush: true, bytesMax: 29_000),
         ["input-after-other"] = () => new Input(isAfterPush: false, bytesMax: 2_800),
+        ["result"] = () => new ResultPath(bytesMax: 4_400),
+        ["result-of-default-pipeline"] = () => new FleetPath(bytesMax: 14_000),
         ["save"] = () => new Save(bytesMax: 2_600_000),
     };
 

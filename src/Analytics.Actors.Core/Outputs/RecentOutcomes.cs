@@ -22,32 +22,37 @@ internal readonly record struct CompletedCall(long BeganMs, long TookUs, IReadOn
 }
 
 /// <summary>A bounded history of the latest outcomes of one shard's stations, for diagnostics. It is not persisted, so a new owner starts empty.</summary>
-/// <remarks>Batch ids are copied inline into the queue. As strings they would survive garbage collections, which pause all threads while they move
+/// <remarks>Batch ids are copied inline into the ring. As strings they would survive garbage collections, which pause all threads while they move
 /// objects.</remarks>
 internal sealed class RecentOutcomes
 {
-    private const int Capacity = 4_096;
+    // The ring grows by blocks, so that growing copies nothing and no array reaches the large object heap.
+    private const int Capacity = 4_096, BlockLength = 64;
 
-    private readonly Queue<Held> outcomes = new();
+    private readonly Held[]?[] blocks = new Held[Capacity / BlockLength][];
+    private long added;
 
-    public void Add(in RecentOutcome answer)
-    {
-        if (outcomes.Count == Capacity) outcomes.Dequeue();
-        outcomes.Enqueue(new Held(answer));
-    }
+    public void Add(in RecentOutcome answer) => At(added++) = new Held(answer);
 
     /// <summary>The last one of each station and module that came from a call, the newest first.</summary>
     /// <param name="module">Only this one's; null: all.</param>
     public IEnumerable<RecentOutcome> Last(string? module) =>
-        outcomes.Where(held => held.Outcome.Attempt > 0 && (module is null || held.Outcome.Module == module))
-            .Reverse().DistinctBy(held => (held.Outcome.Station, held.Outcome.Module)).Select(held => held.Whole);
+        NewestFirst().Where(held => held.Outcome.Attempt > 0 && (module is null || held.Outcome.Module == module))
+            .DistinctBy(held => (held.Outcome.Station, held.Outcome.Module)).Select(held => held.Whole);
 
     /// <summary>The newest of one station, and the last of each of its modules, the newest first.</summary>
     public IReadOnlyList<RecentOutcome> Of(string station, int most)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        return outcomes.Where(held => held.Outcome.Station == station).Reverse().Where((held, index) => seen.Add(held.Outcome.Module) || index < most)
+        return NewestFirst().Where(held => held.Outcome.Station == station).Where((held, index) => seen.Add(held.Outcome.Module) || index < most)
             .Select(held => held.Whole).ToList();
+    }
+
+    private ref Held At(long number) => ref (blocks[number % Capacity / BlockLength] ??= new Held[BlockLength])[number % BlockLength];
+
+    private IEnumerable<Held> NewestFirst()
+    {
+        for (var number = added - 1; number >= Math.Max(0, added - Capacity); number--) yield return At(number);
     }
 
     private readonly struct Held

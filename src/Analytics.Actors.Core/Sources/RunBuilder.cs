@@ -52,8 +52,9 @@ internal sealed class RunBuilder(Func<long, ShardSettings> versions)
         }
 
         if (opening.Barrier < to) to = opening.Barrier.Value;
-        foreach (var record in records)
+        for (var index = 0; index < records.Count; index++)
         {
+            var record = records[index];
             if (record.Offset >= opening.Barrier)
             {
                 // The log has no further record before the resharding barrier.

@@ -155,8 +155,8 @@ internal abstract class TopicWindow : INamed
     /// <param name="member">A locator for only that field.</param>
     internal virtual string? NewestText(FieldLocator member) => null;
 
-    /// <summary>Serializes the window for a checkpoint as a protobuf <see cref="Protocol.WindowState"/>. The caller owns the array.</summary>
-    public byte[] Save()
+    /// <summary>Serializes the window for a checkpoint as a protobuf <see cref="Protocol.WindowState"/>. The array is immutable.</summary>
+    public virtual byte[] Save()
     {
         Save(Context.Writer);
         return Context.Writer.Take();

@@ -113,17 +113,31 @@ internal sealed class AppendWindow : TopicWindow
         return true;
     }
 
+    public override byte[] Save() => count == 1 && Entries[0].HeaderLength > 0 ? Entries[0].Array : base.Save();
+
     private protected override void Save(StateWriter state)
     {
-        for (var i = count - 1; i >= 0; i--)
-        {
-            var mark = state.Length;
-            state.Bytes(EntryState.ItemFieldNumber, Entries[i].Item.Span);
-            state.Number(EntryState.TimeMsFieldNumber, Entries[i].TimeMs);
-            state.Close(EntriesState.EntriesFieldNumber, mark);
-        }
-
+        for (var i = count - 1; i >= 0; i--) Save(Entries[i].TimeMs, Entries[i].Item.Span, state);
         state.Close(WindowState.EntriesFieldNumber, 0);
+    }
+
+    private static void Save(long timeMs, ReadOnlySpan<byte> item, StateWriter state)
+    {
+        var mark = state.Length;
+        state.Bytes(EntryState.ItemFieldNumber, item);
+        state.Number(EntryState.TimeMsFieldNumber, timeMs);
+        state.Close(EntriesState.EntriesFieldNumber, mark);
+    }
+
+    // An item that becomes a module input needs an array of its own, and so does the window's next checkpoint. Both are immutable, so one array
+    // serves both. The item is the last field of the saved state.
+    private Entry AsSavedState(long timeMs, ReadOnlySpan<byte> item)
+    {
+        var state = Context.Writer;
+        Save(timeMs, item, state);
+        state.Close(WindowState.EntriesFieldNumber, 0);
+        var saved = state.Take();
+        return new Entry(timeMs, saved, item.Length) { HeaderLength = (byte)(saved.Length - item.Length) };
     }
 
     /// <summary>Takes over what still fits: the newest entries that the topic, as it is now, would accept.</summary>
@@ -229,7 +243,8 @@ internal sealed class AppendWindow : TopicWindow
             var oldest = slots[0];
             Context.Overwrites.CompareItems(item, oldest.Item.Span);
             slots[1..count].CopyTo(slots);
-            slots[count - 1] = oldest.With(timeMs, item, Context.Pool);
+            var becomesInput = count == 1 && oldest.IsShared && (!Context.ExecutionPlan.IsEmpty || Topic.OutputOf is not null);
+            slots[count - 1] = becomesInput ? AsSavedState(timeMs, item) : oldest.With(timeMs, item, Context.Pool);
             return;
         }
 

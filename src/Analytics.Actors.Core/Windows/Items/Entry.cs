@@ -1,21 +1,27 @@
 namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>A window's copy of an item, with its time in Unix milliseconds. A future time has been clamped to the current time.</summary>
-/// <param name="Array">A pooled array that starts with the item.</param>
+/// <param name="Array">A pooled array that starts with the item, unless <see cref="HeaderLength"/> is set.</param>
 /// <param name="IsShared">True if a fragment references the bytes. The array must then never be written again.</param>
 internal readonly record struct Entry(long TimeMs, byte[] Array, int Length, bool IsShared = false) : IHasEntry
 {
     Entry IHasEntry.Entry => this;
 
+    /// <summary>
+    /// If not 0, the array is the saved state of a window that holds only this entry, and the item follows this many bytes. Such an array is
+    /// never written again and never pooled.
+    /// </summary>
+    public byte HeaderLength { get; init; }
+
     /// <summary>The item's bytes.</summary>
-    public ReadOnlyMemory<byte> Item => new(Array, 0, Length);
+    public ReadOnlyMemory<byte> Item => new(Array, HeaderLength, Length);
 
     /// <summary>
     /// The item in the place of an earlier one: in its array, where nobody else looks at it and it is as long as a new one would be.
     /// </summary>
     public Entry With(long timeMs, ReadOnlySpan<byte> item, ItemPool pool)
     {
-        if (!IsShared && ItemPool.Fits(Array, item.Length))
+        if (!IsShared && HeaderLength == 0 && ItemPool.Fits(Array, item.Length))
         {
             item.CopyTo(Array);
             return new Entry(timeMs, Array, item.Length);
@@ -30,7 +36,7 @@ internal readonly record struct Entry(long TimeMs, byte[] Array, int Length, boo
     /// <summary>Returns the array to the pool, unless a fragment shares it.</summary>
     public void Release(ItemPool pool)
     {
-        if (!IsShared) pool.Return(Array);
+        if (!IsShared && HeaderLength == 0) pool.Return(Array);
     }
 }
 

@@ -12,8 +12,8 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// </summary>
 internal static class FieldsShape
 {
-    // Enough for a tariff with 96 positions and its other fields.
-    private const int SlotsOnStack = 128;
+    // Enough for a tariff with 48 positions and its other fields.
+    private const int SlotsOnStack = 80;
 
     /// <summary>Selected fields of all entries.</summary>
     public static InputFragment? Shape(WindowPlan plan, ReadOnlySpan<Entry> entries)
@@ -203,8 +203,7 @@ internal static class FieldsShape
     // Returns the positions of the plan's fields. They are stored in the buffer if it is large enough.
     private static Span<JsonSlice> Locate(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> buffer)
     {
-        var count = plan.Locator.SlotCount;
-        var found = count <= buffer.Length ? buffer[..count] : new JsonSlice[count];
+        var found = JsonSlice.Buffer(buffer, plan.Locator.SlotCount);
         return plan.Locator.TryLocate(item.Span, found) ? found : throw new ShapeException("The entry is not valid JSON.");
     }
 }

@@ -24,8 +24,10 @@ internal sealed record CoreDriverOptions
 
     public Func<ShardSettings, ShardSettings> Adjust { get; init; } = settings => settings;
 
-    /// <summary>Hears of every module call; each is answered at once, with nothing.</summary>
+    /// <summary>Receives every module call. Each call ends immediately with <see cref="Outcome"/>.</summary>
     public Action<ModuleCall>? Called { get; init; }
+
+    public CallOutcome Outcome { get; init; } = new(CallOutcomeKind.Nothing, default, "");
 }
 
 /// <summary>
@@ -40,6 +42,7 @@ internal sealed class CoreDriver : IAsyncDisposable
 
     private readonly ICheckpointStore? store;
     private readonly Action<ModuleCall>? called;
+    private readonly CallOutcome outcome;
     private readonly TimePassed time = new();
     private readonly List<ShardEvent> events = [];
     private readonly RunBuilder reader;
@@ -52,7 +55,7 @@ internal sealed class CoreDriver : IAsyncDisposable
     public CoreDriver(PipelineConfiguration pipeline, long nowMs, CoreDriverOptions options)
     {
         store = options.Store;
-        called = options.Called;
+        (called, outcome) = (options.Called, options.Outcome);
         var identity = store?.OpenAsync(Group, options.Shards, default).AsTask().GetAwaiter().GetResult();
         // The caller's clock counts records, whose times may be far ahead of it.
         Settings = options.Adjust(new ShardSettings
@@ -137,7 +140,7 @@ internal sealed class CoreDriver : IAsyncDisposable
                 break;
             case BeginCall begin:
                 called?.Invoke(begin.Call);
-                Core.Handle(new CallReturned(begin.Call.Id, new CallOutcome(CallOutcomeKind.Nothing, default, ""), true), nowMs, effects);
+                Core.Handle(new CallReturned(begin.Call.Id, outcome, true), nowMs, effects);
                 break;
             case SendMessage send: Core.Handle(new MessageArrived(send.Message), nowMs, effects); break;
             case SendOutputs send:
