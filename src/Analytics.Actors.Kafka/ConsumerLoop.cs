@@ -5,14 +5,11 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Kafka;
 
 /// <summary>
-/// The poll thread of one consumer. It polls, executes the commands that other threads post, and delivers records in runs (consecutive records of one
-/// partition). A poll also takes the messages that the client has already queued. The assignment after the poll decides which records are delivered.
+/// The poll thread of one consumer. It executes the commands that other threads post, lets its owner work in steps, and groups the client's messages
+/// into runs (consecutive records of one partition).
 /// </summary>
 internal sealed class ConsumerLoop
 {
-    /// <summary>How long a poll waits while nothing arrives and nothing is posted; both end the wait.</summary>
-    private static readonly TimeSpan PollWait = TimeSpan.FromMilliseconds(500);
-
     private readonly IConsumer<byte[]?, byte[]?> consumer;
     private readonly MessageBatch messages;
     private readonly IConsumerLoopOwner owner;
@@ -87,11 +84,11 @@ internal sealed class ConsumerLoop
             while (!stopping)
             {
                 RunCommands();
-                PollOnce(PollWait);
-                owner.OnPolled();
+                owner.Step();
             }
 
             RunCommands();
+            owner.OnClosing();
             messages.Dispose();
             consumer.Close();
         }
@@ -104,6 +101,7 @@ internal sealed class ConsumerLoop
         ended = true;
         try
         {
+            owner.OnClosing();
             messages.Dispose();
             consumer.Dispose();
         }
@@ -122,21 +120,18 @@ internal sealed class ConsumerLoop
         while (commands.TryDequeue(out var command)) command();
     }
 
-    private void PollOnce(TimeSpan wait)
+    /// <summary>Takes one batch of messages and passes them to the owner. Only the poll thread may call this method.</summary>
+    /// <param name="queue">The queue to take from, or zero for the consumer queue.</param>
+    /// <returns>The number of messages.</returns>
+    public int Take(TimeSpan wait, IntPtr queue = 0)
     {
-        var count = messages.Take(wait);
+        var count = messages.Take(wait, queue);
+        if (messages.Bytes > 0) owner.OnReceived(messages.Bytes);
         for (var index = 0; index < count;)
         {
             if (messages.IsEnd(index))
             {
-                // Nothing that was aborted, compacted away or only marks a transaction is a record, and it is behind us all the same.
-                if (owner.Find(messages.PartitionOf(index)) is { Paused: false, Next: { } next } read)
-                {
-                    read.Next = Math.Max(next, messages.OffsetOf(index));
-                    if (read.Next > next) read.LeaderEpoch = null;
-                    owner.OnEnd(read, read.Next > next);
-                }
-
+                if (owner.Find(messages.PartitionOf(index)) is { } read) owner.OnEnd(read, messages.OffsetOf(index));
                 index++;
                 continue;
             }
@@ -150,37 +145,55 @@ internal sealed class ConsumerLoop
             }
 
             var end = messages.RunEnd(index);
-            if (owner.Find(messages.PartitionOf(index)) is { Paused: false, Next: not null } reading)
-            {
-                if (messages.IsReplaced(index, end, reading)) owner.OnReplaced(reading);
-                else while (messages.Read(ref index, end, reading) is { } run) owner.OnRecords(reading, run);
-            }
-
+            if (owner.Find(messages.PartitionOf(index)) is { } reading) Read(reading, index, end);
             index = end;
+        }
+
+        return count;
+    }
+
+    private void Read(AssignedPartition reading, int index, int end)
+    {
+        if (messages.IsReplaced(index, end, reading))
+        {
+            owner.OnReplaced(reading);
+            return;
+        }
+
+        while (true)
+        {
+            var (from, epoch) = (reading.Next, reading.LeaderEpoch);
+            if (messages.Read(ref index, end, reading) is not { } run) return;
+            owner.OnRecords(reading, new Prefetched(PrefetchedKind.Records, from, epoch, reading.Next, run));
         }
     }
 }
 
-/// <summary>The callbacks through which a poll loop delivers records and errors to its consumer. They always run on the poll thread.</summary>
+/// <summary>The callbacks through which a poll loop drives its consumer. They always run on the poll thread.</summary>
 internal interface IConsumerLoopOwner
 {
-    /// <summary>The reading of a partition, which is moved on by what is delivered; null: nothing of it is to be delivered.</summary>
+    /// <summary>Does one short step of work. The loop executes the posted commands between two steps.</summary>
+    void Step();
+
+    /// <summary>Returns the state of a partition, or null if its messages are to be ignored.</summary>
     AssignedPartition? Find(TopicPartition partition);
 
-    void OnRecords(AssignedPartition reading, RecordRun records);
+    /// <summary>Reports the size of received keys and values, including those that are ignored.</summary>
+    void OnReceived(long bytes);
 
-    /// <summary>The log ends here for the moment.</summary>
-    /// <param name="hasPassed">Between what was delivered and this place there is no record, and never will be.</param>
-    void OnEnd(AssignedPartition reading, bool hasPassed);
+    void OnRecords(AssignedPartition reading, Prefetched records);
 
-    /// <summary>What was read last is no longer in the log, which holds other records there.</summary>
+    /// <summary>The partition was fetched to the current end of its log.</summary>
+    void OnEnd(AssignedPartition reading, long end);
+
+    /// <summary>The last fetched record is no longer in the log, which holds another record at its offset.</summary>
     void OnReplaced(AssignedPartition reading);
 
-    /// <summary>An error that the client did not get over by itself; never a fatal one, that ends the loop.</summary>
-    /// <param name="partition">Without a topic where it concerns none.</param>
-    /// <param name="offset">What could not be read, where it concerns an offset; negative where there was none.</param>
+    /// <summary>An error from which the client did not recover by itself. A fatal error ends the loop instead.</summary>
+    /// <param name="partition">Has an empty topic if the error concerns no partition.</param>
+    /// <param name="offset">The offset that could not be read, or a negative number.</param>
     void OnConsumeError(TopicPartition partition, long offset, Error error);
 
-    /// <summary>After every poll.</summary>
-    void OnPolled();
+    /// <summary>The consumer is about to be closed. The loop may call this method twice.</summary>
+    void OnClosing();
 }

@@ -24,6 +24,28 @@ internal interface IRecordSink
 
     /// <summary>The position is outside the partition's log (trimmed, or recreated). The partition is no longer assigned.</summary>
     void OnOutOfRange(TopicPartition partition, long position);
+
+    /// <summary>Whether the sink can move the partition between an eager and a paced consumer. See <see cref="OnHandover"/>.</summary>
+    bool CanMove => false;
+
+    /// <summary>
+    /// The partition is no longer assigned, and all its fetched records were delivered. The sink must assign it to a consumer of the other
+    /// <see cref="FetchMode"/>.
+    /// </summary>
+    /// <param name="hasMore">Whether the log is known to continue after <paramref name="next"/>.</param>
+    void OnHandover(TopicPartition partition, long next, bool hasMore)
+    {
+    }
+}
+
+/// <summary>How a <see cref="DataConsumer"/> fetches.</summary>
+internal enum FetchMode
+{
+    /// <summary>Fetches all partitions all the time, for the lowest latency. Suits partitions that are near the end of their logs.</summary>
+    Eager,
+
+    /// <summary>Fetches a partition only when its records can be delivered soon. Suits partitions with a backlog.</summary>
+    Paced,
 }
 
 /// <summary>
@@ -33,7 +55,30 @@ internal interface IRecordSink
 /// </summary>
 internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 {
+    // A partition has a backlog from the first lag on, until its lag falls below the second.
+    private const long BacklogFrom = 10_000, BacklogUntil = 1_000;
+
+    // Each move repeats a fetch, so a partition stays with the paced consumer through short gaps between bursts.
+    private const long CalmMs = 5_000;
+
+    // How long paused partitions may fill the buffer of a paced consumer while another partition needs the room.
+    private const long StarvedMs = 1_000;
+
+    // librdkafka checks a held partition every few milliseconds, which costs more than fetching its records again after a long pause.
+    private const long HeldMs = 30_000;
+
+    private const long SweepMs = 100;
+
+    // One fetch response, which has up to 50 MB, with the entries of its records.
+    private const long ResponseBytes = 64 * 1024 * 1024;
+
+    // A partition with more buffered bytes than one fetch returns is not keeping up.
+    private const long FetchBytes = 256 * 1024;
+
     private static readonly TimeSpan MetadataTimeout = TimeSpan.FromSeconds(1);
+
+    // A message or a posted command ends the wait.
+    private static readonly TimeSpan PollWait = TimeSpan.FromMilliseconds(500);
 
     private readonly IConsumer<byte[]?, byte[]?> consumer;
     private readonly ConsumerLoop loop;
@@ -41,48 +86,64 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private readonly IRecordSink sink;
     private readonly AclErrors? rights;
     private readonly RecreationWatch recreation;
+    private readonly Action<long>? received;
+    private readonly long bytesMax;
 
-    // All below is the poll thread's own.
+    // Only the poll thread uses the fields below.
     private readonly Dictionary<TopicPartition, AssignedPartition> assigned = [];
     private readonly HashSet<string> known = [];
+    private readonly PrefetchBuffer buffer = new();
+    private readonly FetchGate? gate;
 
-    // Those of them that the client has still to be told of, with their offsets.
-    private readonly Dictionary<TopicPartition, long> beginning = [];
+    // The partitions that librdkafka has yet to be assigned, with their start offsets.
+    private readonly Dictionary<AssignedPartition, long> beginning = [];
+    private long deliveriesDue, sweptMs;
+    private bool mustShed;
 
-    /// <param name="group">Names the reader to brokers; it is never joined and nothing is committed in it.</param>
-    /// <param name="sink">Takes what partitions bring that were assigned without one of their own.</param>
-    /// <param name="rights">Hears what the brokers forbid; the taker of a partition that may not be read is told that it is out of range.</param>
-    /// <param name="role">What it reads, for its name in logs and at brokers.</param>
-    public DataConsumer(KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? rights = null)
+    /// <param name="group">Identifies the reader to the brokers. The consumer never joins the group and commits nothing.</param>
+    /// <param name="sink">Receives the records of partitions that were assigned without their own sink.</param>
+    /// <param name="role">Names the consumer in logs and at the brokers.</param>
+    /// <param name="rights">Collects ACL denials. A partition that may not be read is reported to its sink as out of range.</param>
+    /// <param name="received">Is told the size of the received keys and values, including those that are never delivered.</param>
+    public DataConsumer(
+        KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? rights = null,
+        FetchMode mode = FetchMode.Eager, Action<long>? received = null)
     {
-        this.sink = sink;
-        this.rights = rights;
+        (this.sink, this.rights, this.received) = (sink, rights, received);
+        bytesMax = options.ConsumerQueueKilobytesMax * 1024L;
         logger = new ClientLogger(role, log);
-        var configuration = options.ForReader(role, group);
+        var configuration = mode == FetchMode.Paced ? options.ForPacedReader(role, group) : options.ForReader(role, group);
         recreation = new RecreationWatch(configuration, logger.Native);
-        // Behind the last record there may be markers of transactions: only the client knows that it has read to the end.
+        // Transaction markers may follow the last record, so only the client knows that it has read to the end.
         configuration["enable.partition.eof"] = "true";
         consumer = ClientConversions.NewConsumer(configuration, options.Tokens, logger, recreation.Log);
         loop = new ConsumerLoop(consumer, this, logger);
+        if (mode == FetchMode.Paced) gate = new FetchGate(KafkaNative.ClientOf(consumer.Handle).DangerousGetHandle(), buffer, bytesMax);
         loop.Start();
     }
 
-    /// <summary>Ends with the poll thread; faulted where that ended by itself (then nothing is read any more).</summary>
+    /// <summary>Completes when the poll thread ends. It faults if the thread has failed.</summary>
     public Task Completion => loop.Completion;
 
-    /// <summary>Reads a partition from that offset on; one that is already assigned is moved there.</summary>
-    /// <param name="taker">Takes what it brings; null: the consumer's own sink.</param>
-    public Task Assign(TopicPartition partition, long offset, IRecordSink? taker = null)
+    /// <summary>The size of the fetched records that wait for delivery. Only a sink may read it, because it belongs to the poll thread.</summary>
+    public long BufferedBytes => buffer.Bytes;
+
+    // The records of paused partitions are discarded above this size, however short their pause has been.
+    private long HardLimit => (2 * bytesMax) + ResponseBytes;
+
+    private static long NowMs => Environment.TickCount64;
+
+    /// <summary>Reads a partition from an offset. A partition that is already assigned is moved there.</summary>
+    /// <param name="taker">Receives the partition's records. Null selects the consumer's own sink.</param>
+    /// <param name="hasMore">Whether the log is known to continue after the offset, which saves fetching the batch before it.</param>
+    public Task Assign(TopicPartition partition, long offset, IRecordSink? taker = null, bool hasMore = false)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         return loop.Post($"assign {partition} at offset {offset}", () =>
         {
             Remove(partition);
-            // Only then does reading begin at once; see there.
             if (known.Add(partition.Topic)) known.UnionWith(MetadataPrefetch.Refresh(consumer.Handle, MetadataTimeout, logger));
-            var reading = new AssignedPartition(partition) { Next = offset, Sink = taker ?? sink };
-            Begin(reading);
-            assigned[partition] = reading;
+            Begin(assigned[partition] = new AssignedPartition(partition, taker ?? sink) { Next = offset, BusyMs = NowMs }, skipsRecordBefore: hasMore);
         });
     }
 
@@ -91,27 +152,24 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     public Task Unassign(TopicPartition partition) => loop.Post($"unassign {partition}", () => Remove(partition));
 
-    /// <summary>Stops delivery; what the client had fetched is fetched again later. A partition not assigned is passed over.</summary>
+    /// <summary>Stops delivery after the current run, and keeps the fetched records. A partition that is not assigned is ignored.</summary>
     public Task Pause(TopicPartition partition) => loop.Post($"pause {partition}", () =>
     {
-        if (!assigned.TryGetValue(partition, out var state) || state.Paused) return;
-        // The client's own pause would do, but when all partitions of a broker are paused its thread sleeps for up to a
-        // second and a resumed one waits for it; an assigned one is fetched at once.
-        End(partition);
-        state.Paused = true;
+        if (!assigned.TryGetValue(partition, out var state)) return;
+        state.PausedSinceMs ??= NowMs;
+        gate?.Paused(state);
     });
 
-    /// <summary>Delivery goes on after the last record delivered.</summary>
+    /// <summary>Continues after the last delivered record.</summary>
     public Task Resume(TopicPartition partition) => loop.Post($"resume {partition}", () =>
     {
-        if (!assigned.TryGetValue(partition, out var state) || !state.Paused) return;
-        Begin(state);
-        state.Paused = false;
+        if (!assigned.TryGetValue(partition, out var state) || !state.IsPaused) return;
+        state.BusyMs = NowMs;
+        buffer.Resume(state);
+        gate?.Consider(state);
     });
 
-    /// <summary>
-    /// The end of a partition's log as of the last fetch, for lag. Null where it is not known yet. Asks no broker.
-    /// </summary>
+    /// <summary>Returns the end of a partition's log as of the last fetch, or null if it is not known yet. No broker is asked.</summary>
     public Task<long?> GetHighWatermark(TopicPartition partition)
     {
         long? high = null;
@@ -123,37 +181,158 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await loop.StopAsync().ConfigureAwait(false);
 
-    // From the record before the position on, which is not delivered again. It shows whether the log has lost its end since it was read, and tells
-    // the client of which leader the position is: only then does that notice by itself when the log loses its end later.
-    private void Begin(AssignedPartition reading, bool isRecordBeforeGone = false)
+    // Fetching starts at the record before the position, which is not delivered again. That record shows whether the log was truncated since it was
+    // read. It also gives librdkafka the leader epoch of the position, which librdkafka needs to detect a later truncation.
+    private void Begin(AssignedPartition reading, bool skipsRecordBefore = false)
     {
         if (beginning.Count == 0) _ = loop.Post("assign partitions", BeginAll);
-        beginning[reading.Partition] = Math.Max(0, reading.Next!.Value - (isRecordBeforeGone ? 0 : 1));
+        beginning[reading] = Math.Max(0, reading.Next - (skipsRecordBefore ? 0 : 1));
     }
 
-    // Behind all orders that wait. A broker has one fetch at a time: one for the first partitions alone may wait there for half a second.
+    // Runs after all waiting commands. A broker serves one fetch at a time, and a fetch for only the first partitions could wait for half a second.
     private void BeginAll()
     {
-        var all = beginning.Select(one => new PartitionOffset(one.Key, one.Value).ToClient()).ToList();
+        var all = beginning.Where(one => !one.Key.IsPaused).ToList();
+        foreach (var paused in beginning.Keys.Where(reading => reading.IsPaused)) buffer.AddEnd(paused, PrefetchedKind.Restart);
         beginning.Clear();
-        if (all.Count > 0) consumer.IncrementalAssign(all);
+        if (all.Count > 0) consumer.IncrementalAssign(all.Select(one => new PartitionOffset(one.Key.Partition, one.Value).ToClient()));
+        foreach (var (reading, _) in all)
+        {
+            reading.IsFetching = true;
+            gate?.Assigned(reading);
+        }
     }
 
-    private void End(TopicPartition partition)
+    // librdkafka discards the messages of these partitions that are still in its queue or in flight.
+    private void StopFetching(params List<AssignedPartition> readings)
     {
-        if (!beginning.Remove(partition)) consumer.IncrementalUnassign([partition.ToClient()]);
+        var fetching = readings.Where(reading => reading.IsFetching).Select(reading => reading.Partition.ToClient()).ToList();
+        if (fetching.Count > 0) consumer.IncrementalUnassign(fetching);
+        foreach (var reading in readings)
+        {
+            reading.IsFetching = false;
+            beginning.Remove(reading);
+            gate?.Unassigned(reading);
+        }
     }
 
     private void Remove(TopicPartition partition)
     {
-        if (assigned.Remove(partition, out var state) && !state.Paused) End(partition);
+        if (!assigned.Remove(partition, out var state)) return;
+        StopFetching(state);
+        buffer.Discard(state);
+    }
+
+    void IConsumerLoopOwner.Step()
+    {
+        // Delivering more items than the last poll has added keeps the buffer from growing, and still lets new records overtake a backlog.
+        if (deliveriesDue <= 0 || !buffer.MayHaveReady)
+        {
+            var before = buffer.Added;
+            if (gate is null) PollEager();
+            else PollPaced(gate);
+            if (buffer.Bytes >= HardLimit) EvictPaused(HardLimit - ResponseBytes, NowMs);
+            deliveriesDue = buffer.Added - before + 1;
+            TakeRecreated();
+            // A pause that was posted during the poll applies to its records.
+            return;
+        }
+
+        deliveriesDue--;
+        if (buffer.TryTake(out var reading, out var item)) Deliver(reading, item);
+    }
+
+    private void PollEager()
+    {
+        loop.Take(buffer.MayHaveReady ? TimeSpan.Zero : PollWait);
+        if (mustShed) Shed();
+    }
+
+    // Stops fetching the partitions that do not keep up. librdkafka's queue is emptied first, so that only a response in flight is lost.
+    private void Shed()
+    {
+        while (buffer.Bytes < HardLimit && loop.Take(TimeSpan.Zero) == MessageBatch.MessagesMax) continue;
+        mustShed = false;
+        var isFull = buffer.Bytes > bytesMax / 2;
+        var slow = assigned.Values.Where(reading => reading.IsFetching
+            && (HasBacklog(reading) || (isFull && reading.BufferedBytes > (reading.IsPaused ? 0 : FetchBytes)))).ToList();
+        StopFetching(slow);
+        foreach (var reading in slow) buffer.AddEnd(reading, reading.Sink.CanMove ? PrefetchedKind.Handover : PrefetchedKind.Restart);
+    }
+
+    private static bool HasBacklog(AssignedPartition reading) => reading.Lag > BacklogFrom && reading.Sink.CanMove;
+
+    private void PollPaced(FetchGate gate)
+    {
+        if (!Collect(gate, TimeSpan.Zero) && !buffer.MayHaveReady) Collect(gate, assigned.Count > 0 ? TimeSpan.FromMilliseconds(SweepMs) : PollWait);
+        var nowMs = NowMs;
+        if (nowMs - sweptMs < SweepMs) return;
+        sweptMs = nowMs;
+        if (nowMs - gate.StarvedSinceMs > StarvedMs) EvictPaused(bytesMax / 2, nowMs - StarvedMs);
+        foreach (var reading in assigned.Values)
+        {
+            if (!reading.IsFetching) continue;
+            if (nowMs - reading.PausedSinceMs > HeldMs) Evict(reading);
+            else if (reading is { IsPaused: false, Lag: < BacklogUntil, Sink.CanMove: true } && nowMs - reading.BusyMs > CalmMs)
+                End(reading, PrefetchedKind.Handover);
+        }
+    }
+
+    // Follows the order of steps that FetchGate requires. Returns whether any message has arrived.
+    private bool Collect(FetchGate gate, TimeSpan wait)
+    {
+        var hasArrived = loop.Take(wait) > 0;
+        while (hasArrived && loop.Take(TimeSpan.Zero) > 0) continue;
+        gate.Admit(NowMs);
+        var late = gate.TakeLateQueue();
+        while (late != IntPtr.Zero && loop.Take(TimeSpan.Zero, late) > 0) hasArrived = true;
+        return hasArrived;
+    }
+
+    // Discards the records of the partitions that have been paused longest.
+    private void EvictPaused(long bytesLeft, long pausedBeforeMs)
+    {
+        var paused = assigned.Values.Where(reading => reading.PausedSinceMs <= pausedBeforeMs && reading.BufferedBytes > 0);
+        foreach (var reading in paused.OrderBy(reading => reading.PausedSinceMs))
+        {
+            if (buffer.Bytes <= bytesLeft) return;
+            Evict(reading);
+        }
+    }
+
+    private void Evict(AssignedPartition reading)
+    {
+        buffer.Discard(reading);
+        End(reading, PrefetchedKind.Restart);
+    }
+
+    private void End(AssignedPartition reading, PrefetchedKind kind, string? reason = null)
+    {
+        StopFetching(reading);
+        buffer.AddEnd(reading, kind, reason);
+    }
+
+    private void Deliver(AssignedPartition reading, Prefetched item)
+    {
+        gate?.Consider(reading);
+        switch (item.Kind)
+        {
+            case PrefetchedKind.Records: reading.Sink.OnRecords(item.Run!); break;
+            case PrefetchedKind.Skipped: reading.Sink.OnSkipped(reading.Partition, item.To); break;
+            case PrefetchedKind.OutOfRange: ReportOutOfRange(reading, item.Reason!); break;
+            case PrefetchedKind.Restart: Begin(reading); break;
+            case PrefetchedKind.Handover:
+                Remove(reading.Partition);
+                reading.Sink.OnHandover(reading.Partition, reading.Next, reading.Lag > 0 && gate is null);
+                break;
+        }
     }
 
     private void ReportOutOfRange(AssignedPartition reading, string why)
     {
         Remove(reading.Partition);
         logger.Warning($"Offset {reading.Next} of {reading.Partition} is out of range: {why}");
-        reading.Sink.OnOutOfRange(reading.Partition, reading.Next!.Value);
+        reading.Sink.OnOutOfRange(reading.Partition, reading.Next);
     }
 
     private void ClearAclError(TopicPartition partition)
@@ -164,56 +343,70 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     AssignedPartition? IConsumerLoopOwner.Find(TopicPartition partition)
     {
         TakeRecreated();
-        return assigned.GetValueOrDefault(partition);
+        return assigned.GetValueOrDefault(partition) is { IsFetching: true } reading ? reading : null;
     }
 
-    void IConsumerLoopOwner.OnRecords(AssignedPartition reading, RecordRun records)
+    void IConsumerLoopOwner.OnReceived(long bytes) => received?.Invoke(bytes);
+
+    void IConsumerLoopOwner.OnRecords(AssignedPartition reading, Prefetched records)
     {
-        records.End = consumer.KnownHighWatermark(records.Partition);
-        ClearAclError(records.Partition);
-        reading.Sink.OnRecords(records);
+        var end = records.Run!.End = consumer.KnownHighWatermark(reading.Partition);
+        ClearAclError(reading.Partition);
+        buffer.Add(reading, records);
+        reading.Lag = Math.Max(0, (end ?? 0) - reading.Next);
+        if (reading.Lag >= BacklogUntil) reading.BusyMs = NowMs;
+        if (gate is not null) gate.Fetched(reading);
+        else mustShed |= HasBacklog(reading) || (reading.IsPaused && buffer.Bytes > bytesMax / 2);
     }
 
-    void IConsumerLoopOwner.OnEnd(AssignedPartition reading, bool hasPassed)
+    void IConsumerLoopOwner.OnEnd(AssignedPartition reading, long end)
     {
         ClearAclError(reading.Partition);
-        if (hasPassed) reading.Sink.OnSkipped(reading.Partition, reading.Next!.Value);
+        reading.Lag = 0;
+        // Aborted records, compacted records and transaction markers advance the position without a record.
+        if (end > reading.Next)
+        {
+            buffer.Add(reading, new Prefetched(PrefetchedKind.Skipped, reading.Next, reading.LeaderEpoch, end));
+            (reading.Next, reading.LeaderEpoch) = (end, null);
+        }
+
+        if (gate is not null) gate.Fetched(reading);
+        else mustShed |= reading.IsPaused && buffer.Bytes > bytesMax / 2;
     }
 
-    void IConsumerLoopOwner.OnReplaced(AssignedPartition reading) =>
-        ReportOutOfRange(reading, "the log was truncated and has grown again.");
+    void IConsumerLoopOwner.OnReplaced(AssignedPartition reading) => End(reading, PrefetchedKind.OutOfRange, "the log was truncated and has grown again.");
 
     void IConsumerLoopOwner.OnConsumeError(TopicPartition partition, long offset, Error error)
     {
-        if (error.Code == ErrorCode.Local_AutoOffsetReset && assigned.TryGetValue(partition, out var state) && !state.Paused)
+        if (error.Code == ErrorCode.Local_AutoOffsetReset && assigned.GetValueOrDefault(partition) is { IsFetching: true } state)
         {
-            if (!state.IsAt(offset))
+            if (state.IsAt(offset))
             {
-                // Told late, it may have stopped the reading that has begun since: that goes on from where it stands.
-                _ = loop.Post($"reassign {partition}", () =>
-                {
-                    if (!ReferenceEquals(assigned.GetValueOrDefault(partition), state) || state.Paused) return;
-                    End(partition);
-                    Begin(state, isRecordBeforeGone: offset == state.Next - 1);
-                });
+                End(state, PrefetchedKind.OutOfRange, error.Reason);
                 return;
             }
 
-            ReportOutOfRange(state, error.Reason);
+            // The error concerns an earlier position, but it may have stopped the current fetch.
+            StopFetching(state);
+            Begin(state, skipsRecordBefore: offset == state.Next - 1);
             return;
         }
 
         logger.Warning($"{partition}: {error.Reason}");
         if (rights is null || !AclErrors.IsDenial(error.Code) || !assigned.TryGetValue(partition, out var refused)) return;
-        // The client tells of it once, and of its end never: whoever opens the partition anew asks again.
+        // The client reports a denial once and never reports its end. Reopening the partition asks the broker again.
         rights.Add(partition.ToString(), error);
         Remove(partition);
-        refused.Sink.OnOutOfRange(partition, refused.Next!.Value);
+        refused.Sink.OnOutOfRange(partition, refused.Next);
     }
 
-    void IConsumerLoopOwner.OnPolled() => TakeRecreated();
+    void IConsumerLoopOwner.OnClosing()
+    {
+        gate?.Dispose();
+        foreach (var reading in assigned.Values) buffer.Discard(reading);
+    }
 
-    // No position of the old log is one of the new.
+    // No position in the old log is valid in the new log.
     private void TakeRecreated()
     {
         while (recreation.TryTake(out var topic)) ReportRecreated(topic);

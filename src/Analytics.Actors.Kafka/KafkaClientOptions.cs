@@ -14,6 +14,7 @@ internal sealed record KafkaClientOptions
     private const int BatchOverheadBytes = 64 * 1024;
 
     private const string FetchWait = "fetch.wait.max.ms";
+    private const int PacedFetchWaitMs = 10;
 
     /// <summary>The upper limit for the configured maximum record size.</summary>
     public const int RecordBytesLimit = 512 * 1024 * 1024;
@@ -172,6 +173,16 @@ internal sealed record KafkaClientOptions
     {
         var config = ForConsumer(role, group);
         config.Remove("group.instance.id");
+        return config;
+    }
+
+    /// <summary>A reader whose partitions are opened and closed by a <see cref="FetchGate"/>.</summary>
+    internal Dictionary<string, string> ForPacedReader(string role, string group)
+    {
+        var config = ForReader(role, group);
+        config["queued.min.messages"] = "1";
+        // A broker serves one fetch at a time, so a partition whose turn has come waits for a fetch of partitions that have no new records.
+        if (!int.TryParse(config.GetValueOrDefault(FetchWait), out var waitMs) || waitMs > PacedFetchWaitMs) config[FetchWait] = Invariant(PacedFetchWaitMs);
         return config;
     }
 

@@ -139,6 +139,18 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial IntPtr rd_kafka_queue_get_consumer(IntPtr client);
 
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial IntPtr rd_kafka_queue_get_partition(IntPtr client, string topic, int partition);
+
+    [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_queue_forward(IntPtr source, IntPtr destination);
+
+    [LibraryImport(LibraryName)]
+    internal static partial nuint rd_kafka_queue_length(IntPtr queue);
+
+    [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_DescribeConsumerGroups(IntPtr client, byte** groups, nuint count, IntPtr options, IntPtr queue);
+
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_queue_destroy(IntPtr queue);
 

@@ -48,14 +48,25 @@ internal sealed unsafe class MessageBatch : IDisposable
         messages = (Message**)NativeMemory.Alloc(MessagesMax, (nuint)sizeof(Message*));
     }
 
-    /// <summary>Waits so long for a message, and takes all that are queued behind it, up to the most. Those of the last call are gone.</summary>
-    public int Take(TimeSpan wait)
+    /// <summary>The size of the keys and values of the last <see cref="Take"/>.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Waits for a message, and takes it with those queued behind it. The messages of the previous call are freed.</summary>
+    /// <param name="source">The queue to take from, or zero for the consumer queue.</param>
+    public int Take(TimeSpan wait, IntPtr source = 0)
     {
+        if (source == IntPtr.Zero) source = queue;
         Free();
         // A call waits until it has as many as were asked for.
-        var taken = rd_kafka_consume_batch_queue(queue, (int)wait.TotalMilliseconds, messages, 1);
-        if (taken == 1) taken += Math.Max(0, rd_kafka_consume_batch_queue(queue, 0, messages + 1, MessagesMax - 1));
-        return count = (int)Math.Max(0, taken);
+        var taken = rd_kafka_consume_batch_queue(source, (int)wait.TotalMilliseconds, messages, 1);
+        if (taken == 1) taken += Math.Max(0, rd_kafka_consume_batch_queue(source, 0, messages + 1, MessagesMax - 1));
+        (count, Bytes) = ((int)Math.Max(0, taken), 0);
+        for (var index = 0; index < count; index++)
+        {
+            if (messages[index]->Error == 0) Bytes += (long)messages[index]->ValueLength + (long)messages[index]->KeyLength;
+        }
+
+        return count;
     }
 
     /// <summary>Ends the wait of a <see cref="Take"/>, now or the next one. From any thread.</summary>
@@ -118,7 +129,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     /// </summary>
     public RecordRun? Read(ref int from, int to, AssignedPartition reading)
     {
-        var next = reading.Next!.Value;
+        var next = reading.Next;
         // Delivered before, or fetched before the position was moved.
         while (from < to && messages[from]->Offset < next) from++;
         var (end, bytes) = (from, 0L);
@@ -245,28 +256,4 @@ internal sealed unsafe class MessageBatch : IDisposable
         topics.Add(found);
         return found;
     }
-}
-
-/// <summary>The read position and state of one assigned partition. Only the poll thread uses it.</summary>
-internal class AssignedPartition(TopicPartition partition)
-{
-    public TopicPartition Partition { get; } = partition;
-
-    /// <summary>The next offset to deliver; null until the partition is positioned.</summary>
-    public long? Next { get; set; }
-
-    /// <summary>The leader of the record before <see cref="Next"/>, as it was read; null where none was.</summary>
-    public int? LeaderEpoch { get; set; }
-
-    public bool Paused { get; set; }
-
-    /// <summary>Who takes what is read of it.</summary>
-    public required IRecordSink Sink { get; init; }
-
-    /// <summary>
-    /// Whether an offset that could not be read is where this stands. The client tells of it late: the partition may have been moved
-    /// meanwhile, and be read elsewhere. (An offset above is of here too: the client passes over what is no record.) Without one it tells
-    /// that the log has lost its end; whoever opens the partition anew looks whether that was before this place.
-    /// </summary>
-    public bool IsAt(long offset) => offset < 0 || offset >= (LeaderEpoch is null ? Next : Next - 1);
 }

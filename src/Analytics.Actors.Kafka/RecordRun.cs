@@ -11,8 +11,8 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 internal sealed class RecordRun
 {
-    // Of all lists that wait to be used again: about 2 MB.
-    private const int PooledRecordsMax = 16 * 1024;
+    // The capacity of all pooled lists, about 5 MB. It covers one fetch response of each of several paced consumers.
+    private const int PooledRecordsMax = 40 * 1024;
     private static readonly ConcurrentQueue<List<LogRecord>> Lists = new();
     private static int pooledRecords;
 
@@ -22,6 +22,7 @@ internal sealed class RecordRun
     internal RecordRun(TopicPartition partition, int bytes, int count)
     {
         Partition = partition;
+        Bytes = bytes;
         chunk = RecordChunk.Rent(bytes, count);
         records = Lists.TryDequeue(out var used) ? used : [];
         Interlocked.Add(ref pooledRecords, -records.Capacity);
@@ -29,6 +30,9 @@ internal sealed class RecordRun
     }
 
     public TopicPartition Partition { get; }
+
+    /// <summary>The size of the keys and values as they were fetched.</summary>
+    public int Bytes { get; }
 
     /// <summary>The end of its log when it was read; null where that is not known.</summary>
     public long? End { get; internal set; }

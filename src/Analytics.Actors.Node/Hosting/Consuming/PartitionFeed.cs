@@ -16,9 +16,11 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <param name="lost">Is called if the offset is out of range or the topic was re-created.</param>
 /// <param name="schemas">Decodes schema registry formats. Null if no registry is configured.</param>
 /// <param name="wait">Is called with a schema to look up and the offset at which reading must then resume.</param>
+/// <param name="move">Moves the partition to the other kind of consumer; see <see cref="IRecordSink.OnHandover"/>. Null if it stays.</param>
 internal sealed class PartitionFeed(
     SourceOpening opening, long from, RunBuilder reader, Action<TopicPartition, IReadOnlyList<LogRecord>> fetched, Action<RoutedRun> take,
-    Action<TopicPartition> lost, SchemaDecoder? schemas = null, Action<SchemaRequest, long>? wait = null) : IRecordSink
+    Action<TopicPartition> lost, SchemaDecoder? schemas = null, Action<SchemaRequest, long>? wait = null, Action<long, bool>? move = null)
+    : IRecordSink
 {
     private readonly List<RoutedRun> runs = [];
     private long next = from;
@@ -26,6 +28,8 @@ internal sealed class PartitionFeed(
 
     // While a schema lookup is pending, incoming records are dropped. They are fetched again afterwards.
     private bool isWaiting;
+
+    public bool CanMove => move is not null;
 
     public bool WantsTraces => Traces.IsEnabled;
 
@@ -65,6 +69,8 @@ internal sealed class PartitionFeed(
     }
 
     public void OnOutOfRange(TopicPartition partition, long position) => lost(partition);
+
+    public void OnHandover(TopicPartition partition, long next, bool hasMore) => move!(next, hasMore);
 
     // The only reader of a keyed partition splits every record with the newest rules.
     private bool NeedsHeadersAt(long offset) =>

@@ -10,53 +10,64 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>
-/// Manages the Kafka consumers of a node's source partitions. A consumer puts all fetched records into one queue, so partitions with a backlog get a
-/// second consumer and do not delay fresh records of other partitions. A third consumer refetches records for lagging shards. Each consumer is
-/// created on first use.
+/// Manages the Kafka consumers of a node's source partitions. Partitions are spread over lanes, so that several threads fetch and split records. Each
+/// lane has up to three consumers, which are created on first use. The first fetches fresh records. Partitions with a backlog move to the second, so
+/// that they do not delay the fresh records of other partitions. The third fetches records again for lagging shards.
 /// </summary>
 /// <param name="versions">Returns the settings by which a configuration version splits records. It must know every version that an opened partition
 /// refers to.</param>
-/// <param name="take">Receives the fetched runs. It may block.</param>
+/// <param name="take">Receives the fetched runs. It may block, and several threads call it at the same time.</param>
 /// <param name="lost">Is called when a partition must be reopened.</param>
 /// <param name="schemas">Decodes schema registry formats, or is null if there is no registry. It is disposed with the consumers.</param>
 /// <param name="counts">Returns whether this node reports the fetch metrics of a partition.</param>
+/// <param name="lanes">The number of lanes; see <see cref="LanesFor"/>.</param>
 internal sealed class SourceConsumers(
     KafkaClientOptions options, string group, Func<long, ShardSettings> versions, Action<RunArrived> take, Action<TopicPartition> lost,
-    Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors rights, ClientLog? log, SchemaDecoder? schemas = null) : IAsyncDisposable
+    Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors rights, ClientLog? log, SchemaDecoder? schemas = null, int lanes = 1)
+    : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     // How long the first partitions wait for the partitions of shards that are still being taken over.
     private static readonly TimeSpan GatherLimit = TimeSpan.FromMilliseconds(250);
 
-    // A partition's backlog counts as cleared when its lag falls below this number of records.
-    private const long BacklogUntil = 1_000;
+    // Fetching and splitting take less than a third of a node's CPU time. More lanes would only add broker connections.
+    private const int ExecutorsPerLane = 2, LanesMax = 8;
+
+    // The lanes share the configured queue size, but none gets less than this.
+    private const int LaneKilobytesMin = 16 * 1024;
 
     private readonly Lock gate = new();
     private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), Assignment> assignments = [];
     private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource takenOver = new();
     private readonly CancellationTokenSource stopping = new();
-    private Fetcher? front, backlog, behind;
+    private readonly Dictionary<(int Lane, Role Role), Fetcher> fetchers = [];
+    private readonly PartitionLanes placement = new(lanes);
+
+    private enum Role { Front, Backlog, Behind }
 
     /// <summary>Faults when a consumer stops unexpectedly.</summary>
     public Task Completion => ended.Task;
 
+    /// <summary>Returns the number of lanes for a node with this many shard executors.</summary>
+    public static int LanesFor(int executors) => Math.Min((executors + ExecutorsPerLane - 1) / ExecutorsPerLane, LanesMax);
+
     public void Read(ReadSource order)
     {
+        var partition = order.Opening.Partition;
         lock (gate)
         {
-            var reading = assignments.GetValueOrDefault((order.Opening.Partition, order.Stream));
-            if (reading is not null)
+            if (assignments.GetValueOrDefault((partition, order.Stream)) is not { } reading)
             {
-                reading.IsOver = true;
-                _ = reading.Consumer.Unassign(order.Opening.Partition);
+                Begin(order, placement.Add(partition.Topic, order.Stream), order.Stream == FetchStream.Behind ? Role.Behind : Role.Front);
+                return;
             }
 
+            reading.IsOver = true;
+            _ = reading.Consumer.Unassign(partition);
             // A partition that had a backlog probably still has one.
-            Begin(order,
-                order.Stream == FetchStream.Behind ? behind ??= NewFetcher("sources-behind") : reading is { HasBacklog: true }
-                    ? backlog! : front ??= NewFront());
+            Begin(order, reading.Lane, reading.Role);
         }
     }
 
@@ -77,7 +88,10 @@ internal sealed class SourceConsumers(
     {
         lock (gate)
         {
-            if (assignments.Remove((order.Partition, order.Stream), out var reading)) _ = reading.Consumer.Unassign(order.Partition);
+            if (!assignments.Remove((order.Partition, order.Stream), out var reading)) return;
+            reading.IsOver = true;
+            placement.Remove(order.Partition.Topic, order.Stream, reading.Lane);
+            _ = reading.Consumer.Unassign(order.Partition);
         }
     }
 
@@ -92,28 +106,35 @@ internal sealed class SourceConsumers(
     public async ValueTask DisposeAsync()
     {
         await stopping.CancelAsync().ConfigureAwait(false);
-        foreach (var fetcher in new[] { front, backlog, behind }.OfType<Fetcher>()) await fetcher.Consumer.DisposeAsync().ConfigureAwait(false);
+        List<Fetcher> all;
+        lock (gate) all = [.. fetchers.Values];
+        await Task.WhenAll(all.Select(fetcher => fetcher.Consumer.DisposeAsync().AsTask())).ConfigureAwait(false);
         schemas?.Dispose();
     }
 
-    private Fetcher NewFront()
+    private Fetcher FetcherOf(int lane, Role role)
     {
-        var fetcher = NewFetcher("sources");
-        _ = fetcher.Consumer.HoldCommands(takenOver.Task, GatherLimit);
-        return fetcher;
-    }
-
-    private Fetcher NewFetcher(string role)
-    {
-        var fetcher = new Fetcher(options, group, versions, role, rights, log);
+        if (fetchers.TryGetValue((lane, role), out var fetcher)) return fetcher;
+        // Linux shows 15 characters of a thread's name, and the thread of a consumer is named "kafka-" plus the consumer's name.
+        var name = lanes == 1
+            ? role switch { Role.Front => "sources", Role.Backlog => "sources-backlog", _ => "sources-behind" }
+            : role switch { Role.Front => $"sources-{lane}", Role.Backlog => $"backlog-{lane}", _ => $"behind-{lane}" };
+        var kilobytes = Math.Max(options.ConsumerQueueKilobytesMax / lanes, Math.Min(options.ConsumerQueueKilobytesMax, LaneKilobytesMin));
+        fetcher = fetchers[(lane, role)] = new Fetcher(versions, sink => new DataConsumer(
+            options with { ConsumerQueueKilobytesMax = kilobytes }, group, sink, log, name, rights, role == Role.Front ? FetchMode.Eager : FetchMode.Paced,
+            observer.Metrics.BytesFetched));
         _ = fetcher.Consumer.Completion.ContinueWith(failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        if (role == Role.Front) _ = fetcher.Consumer.HoldCommands(takenOver.Task, GatherLimit);
         return fetcher;
     }
 
-    private void Begin(ReadSource order, Fetcher fetcher)
+    private void Begin(ReadSource order, int lane, Role role, bool hasMore = false)
     {
-        var reading = new Assignment(order, fetcher.Consumer, fetcher == backlog);
+        // A consumer that was created now would never be disposed.
+        if (stopping.IsCancellationRequested) return;
+        var fetcher = FetcherOf(lane, role);
+        var reading = new Assignment(order, fetcher.Consumer, lane, role);
         assignments[(order.Opening.Partition, order.Stream)] = reading;
         var feed = new PartitionFeed(
             order.Opening, order.From, fetcher.Runs, (partition, records) =>
@@ -121,8 +142,9 @@ internal sealed class SourceConsumers(
                 // Count each record once per cluster, even if several nodes fetch it or one node refetches it for lagging shards.
                 if (order.Stream == FetchStream.Front && !reading.IsOver && counts(partition)) observer.Fetched(partition, records);
             },
-            run => Take(reading, run), lost, schemas, (schema, next) => _ = AwaitSchemaAsync(reading, schema, next));
-        _ = fetcher.Consumer.Assign(order.Opening.Partition, order.From, feed);
+            run => Take(reading, run), lost, schemas, (schema, next) => _ = AwaitSchemaAsync(reading, schema, next),
+            role == Role.Behind ? null : (next, continues) => Move(reading, next, continues));
+        _ = fetcher.Consumer.Assign(order.Opening.Partition, order.From, feed, hasMore);
     }
 
     private void Take(Assignment reading, RoutedRun run)
@@ -134,10 +156,7 @@ internal sealed class SourceConsumers(
         }
 
         CrashPoint.Reached(CrashPoint.SourceRead);
-        if (reading.HasBacklog && run.Behind < BacklogUntil) reading.BacklogEnd ??= run.To + run.Behind;
-        var (to, isToMove) = (run.To, reading.HasBacklog ? run.To >= reading.BacklogEnd : run.HasBacklog);
         take(new RunArrived(run, reading.Order.Stream));
-        if (reading.Order.Stream == FetchStream.Front && isToMove) Move(reading, to);
     }
 
     // Resumes reading once the registry has returned the schema of the next record. An unavailable registry is reported.
@@ -169,43 +188,37 @@ internal sealed class SourceConsumers(
             await Task.Delay(RetryDelay, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        lock (gate) Resume(reading, next, reading.HasBacklog ? backlog! : reading.Order.Stream == FetchStream.Behind ? behind! : front!);
+        lock (gate) Resume(reading, next, reading.Role);
     }
 
-    // Moves the partition to the other consumer, starting at the next offset.
-    private void Move(Assignment reading, long next)
+    // Moves the partition between the consumers for fresh records and for backlogs.
+    private void Move(Assignment reading, long next, bool hasMore)
     {
         lock (gate)
         {
-            if (assignments.GetValueOrDefault((reading.Order.Opening.Partition, FetchStream.Front)) != reading) return;
+            if (reading.IsOver) return;
             reading.IsOver = true;
-            _ = reading.Consumer.Unassign(reading.Order.Opening.Partition);
-            Resume(reading, next, reading.HasBacklog ? front! : backlog ??= NewFetcher("sources-backlog"));
+            Resume(reading, next, reading.Role == Role.Front ? Role.Backlog : Role.Front, hasMore);
         }
     }
 
     // Resumes reading, unless the assignment has been replaced or stopped in the meantime.
-    private void Resume(Assignment reading, long next, Fetcher fetcher)
+    private void Resume(Assignment reading, long next, Role role, bool hasMore = false)
     {
         var (partition, stream) = (reading.Order.Opening.Partition, reading.Order.Stream);
         if (assignments.GetValueOrDefault((partition, stream)) != reading) return;
-        Begin(reading.Order with { From = next }, fetcher);
+        Begin(reading.Order with { From = next }, reading.Lane, role, hasMore);
         if (reading.IsPaused) Pause(new PauseSource(partition, stream, true));
     }
 
     /// <summary>The assignment of a partition to one consumer.</summary>
-    private sealed class Assignment(ReadSource order, DataConsumer consumer, bool hasBacklog)
+    private sealed class Assignment(ReadSource order, DataConsumer consumer, int lane, Role role)
     {
         public ReadSource Order => order;
         public DataConsumer Consumer => consumer;
-        public bool HasBacklog => hasBacklog;
+        public int Lane => lane;
+        public Role Role => role;
         public bool IsPaused { get; set; }
-
-        /// <summary>
-        /// The log end offset at the time when the backlog was almost cleared. This consumer reads up to that offset, because the other consumer may
-        /// be blocked in a fetch for half a second.
-        /// </summary>
-        public long? BacklogEnd { get; set; }
 
         /// <summary>Whether this assignment was superseded. Records that still arrive for it are dropped.</summary>
         public bool IsOver { get; set; }
@@ -214,10 +227,10 @@ internal sealed class SourceConsumers(
     /// <summary>A consumer together with the run builder that splits everything that it fetches.</summary>
     private sealed class Fetcher : IRecordSink
     {
-        public Fetcher(KafkaClientOptions options, string group, Func<long, ShardSettings> versions, string role, AclErrors rights, ClientLog? log)
+        public Fetcher(Func<long, ShardSettings> versions, Func<IRecordSink, DataConsumer> createConsumer)
         {
             Runs = new RunBuilder(versions);
-            Consumer = new DataConsumer(options, group, this, log, role, rights);
+            Consumer = createConsumer(this);
         }
 
         public RunBuilder Runs { get; }

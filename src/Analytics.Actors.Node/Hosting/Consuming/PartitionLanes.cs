@@ -1,0 +1,29 @@
+using Analytics.Actors.Core.Nodes;
+
+namespace Analytics.Actors.Node.Hosting.Consuming;
+
+/// <summary>
+/// Spreads fetched partitions evenly over the lanes of <see cref="SourceConsumers"/>. Topics differ in traffic, so each topic is spread on its own. The
+/// partition number cannot choose the lane, because a node may fetch only every second or fourth partition. Not thread-safe.
+/// </summary>
+internal sealed class PartitionLanes(int lanes)
+{
+    private readonly Dictionary<(string Topic, FetchStream Stream), int[]> byTopic = [];
+    private readonly int[] totals = new int[lanes];
+
+    /// <summary>Returns the lane for one more partition of a topic.</summary>
+    public int Add(string topic, FetchStream stream)
+    {
+        if (!byTopic.TryGetValue((topic, stream), out var counts)) byTopic.Add((topic, stream), counts = new int[lanes]);
+        var lane = Enumerable.Range(0, lanes).MinBy(lane => (counts[lane], totals[lane]));
+        counts[lane]++;
+        totals[lane]++;
+        return lane;
+    }
+
+    public void Remove(string topic, FetchStream stream, int lane)
+    {
+        byTopic[(topic, stream)][lane]--;
+        totals[lane]--;
+    }
+}
