@@ -204,7 +204,8 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 traces.Trace(fetched.Run);
                 take(fetched);
             },
-            opener.Reopen, IsReportedHere, context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas);
+            opener.Reopen, IsReportedHere, context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas,
+            SourceConsumers.LanesFor(router.ExecutorCount));
 
         void Received(TopicPartition partition, RoutedRun run)
         {

@@ -36,6 +36,7 @@ internal sealed class NodeMetrics : IDisposable
     private readonly Histogram<long> batchStations, checkpointBytes, checkpointShards;
     private readonly Gauge<long> missingTopics, failedTopics, pendingCalls;
     private readonly Gauge<double> pendingSeconds;
+    private long fetchedBytes;
 
     private readonly ConcurrentDictionary<ShardId, Epoch> ownedShards = [];
     private readonly ConcurrentDictionary<ShardId, long> stations = [];
@@ -80,6 +81,8 @@ internal sealed class NodeMetrics : IDisposable
             "Number of topics in the module's latest input whose data could not be converted to the declared shape.");
 
         fetched = meter.CreateCounter<long>("data_analysis_fetched_records_total", null, "Records consumed from each source topic.");
+        meter.CreateObservableCounter("data_analysis_fetched_bytes_total", () => FetchedBytes, null,
+            "Bytes of source keys and values that this node has fetched from Kafka, after decompression. A record counts each time it is fetched.");
         records = meter.CreateCounter<long>("data_analysis_records_total", null,
             "Station events applied, by topic. A record counts once for each station in it, and a global record counts once for each shard.");
         results = meter.CreateCounter<long>("data_analysis_results_total", null, "Results that each module has returned.");
@@ -194,6 +197,10 @@ internal sealed class NodeMetrics : IDisposable
     public long OutputsSent => Count(produceSeconds);
 
     public void RecordsFetched(string topic, int count) => fetched.Add(count, Topic(topic));
+
+    public long FetchedBytes => Interlocked.Read(ref fetchedBytes);
+
+    public void BytesFetched(long bytes) => Interlocked.Add(ref fetchedBytes, bytes);
 
     public void RecordsApplied(string topic, long count) => records.Add(count, Topic(topic));
 
