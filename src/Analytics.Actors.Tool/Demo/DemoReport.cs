@@ -9,6 +9,15 @@ namespace Analytics.Actors.Tool.Demo;
 internal sealed record LatencyReport(long P50, long P99, long Max)
 {
     public static LatencyReport Of(LatencyHistogram latency) => new(latency.P50, latency.P99, latency.Max);
+
+    /// <summary>Returns null if the histogram is empty.</summary>
+    public static LatencyReport? IfAny(LatencyHistogram latency) => latency.Count > 0 ? Of(latency) : null;
+
+    /// <summary>Formats the latency of steady traffic and of bursts as one line.</summary>
+    public static string Compare(LatencyReport? steady, LatencyReport? bursts) => $"steady {Quantiles(steady)}; bursts {Quantiles(bursts)}";
+
+    private static string Quantiles(LatencyReport? latency) =>
+        latency is null ? "p50 -, p99 -" : string.Create(CultureInfo.InvariantCulture, $"p50 {latency.P50} ms, p99 {latency.P99} ms");
 }
 
 /// <summary>The report section that compares the dead letters read back with the invalid items that were sent.</summary>
@@ -38,7 +47,7 @@ internal sealed record DemoReport
 {
     /// <summary>The length of the warm-up, during which nodes compile their code and windows fill.</summary>
     public const int SteadyFromSecond = 10;
-    private const int NamedInBrief = 4;
+    private const int NamedInBrief = 3;
 
     internal static readonly JsonSerializerOptions Format = new()
     {
@@ -129,9 +138,14 @@ internal sealed record DemoReport
         Line($"batches       {BatchesCompleted:N0} completed, {BatchesTimedOut:N0} timed out, {Uploads:N0} uploads consumed");
         Line($"dead letters  {DeadLetters:N0} consumed, {DeadLetterDifferences.Expected:N0} expected");
         Line($"latency       p50 {LatencyMs.P50} ms, p99 {LatencyMs.P99} ms, max {LatencyMs.Max} ms");
+        if (isBrief)
+        {
+            Line($"              {LatencyReport.Compare(LatencyReport.IfAny(LatencyBetweenBurstsMs), LatencyReport.IfAny(LatencyDuringBurstsMs))}");
+            return text.Append(Checked()).ToString();
+        }
+
         Kind("steady traffic", LatencyBetweenBurstsMs, isAlwaysShown: true);
         Kind(FormattableString.Invariant($"during bursts ({BurstSeconds:N1} s)"), LatencyDuringBurstsMs, isAlwaysShown: true);
-        if (isBrief) return text.Append(Checked()).ToString();
         if (Seconds > SteadyFromSecond)
             Line($"              after the first {SteadyFromSecond} s: p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
         Kind("events", LatencyDetailsMs.Events);
@@ -143,7 +157,8 @@ internal sealed record DemoReport
 
         string Checked()
         {
-            var passed = Checks.Where(check => check.Passed).ToList();
+            // The first check only repeats the number of records.
+            var passed = Checks.Skip(1).Where(check => check.Passed).ToList();
             var shown = isBrief ? [.. passed.Take(NamedInBrief), .. Checks.Where(check => !check.Passed)] : Checks;
             var left = Checks.Count - shown.Count;
             return string.Join(Environment.NewLine,

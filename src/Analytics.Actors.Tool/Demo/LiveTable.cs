@@ -135,10 +135,7 @@ internal sealed class LiveTable
     // Empty until the first latency has been measured. The OCPP demo measures none.
     private static string[] LatencyByTraffic(DemoSnapshot snapshot) => snapshot is { BetweenBursts: null, DuringBursts: null }
         ? []
-        : [$"steady {Quantiles(snapshot.BetweenBursts)}; bursts {Quantiles(snapshot.DuringBursts)}"];
-
-    private static string Quantiles(LatencyReport? latency) =>
-        latency is null ? "p50 -, p99 -" : string.Create(CultureInfo.InvariantCulture, $"p50 {latency.P50} ms, p99 {latency.P99} ms");
+        : [LatencyReport.Compare(snapshot.BetweenBursts, snapshot.DuringBursts)];
 
     // The latency is zero until the first upload has been measured.
     private static string Latency(long ms) => ms == 0 ? "-" : ms.ToString("0 ms", CultureInfo.InvariantCulture);

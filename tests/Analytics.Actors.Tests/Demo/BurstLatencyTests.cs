@@ -126,11 +126,10 @@ public sealed class BurstLatencyTests
         var (steady, burst) = (report.LatencyBetweenBurstsMs, report.LatencyDuringBurstsMs);
         Math.Min(steady.Count, burst.Count).ShouldBeGreaterThan(0);
 
-        foreach (var text in (string[])[report.ToText(), report.ToText(isBrief: true)])
-        {
-            text.ShouldContain($"steady traffic: {steady.Count:N0}, p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
-            text.ShouldContain($"during bursts ({report.BurstSeconds:N1} s): {burst.Count:N0}, p50 {burst.P50} ms, p99 {burst.P99} ms, max {burst.Max} ms");
-        }
+        var text = report.ToText();
+        text.ShouldContain($"steady traffic: {steady.Count:N0}, p50 {steady.P50} ms, p99 {steady.P99} ms, max {steady.Max} ms");
+        text.ShouldContain($"during bursts ({report.BurstSeconds:N1} s): {burst.Count:N0}, p50 {burst.P50} ms, p99 {burst.P99} ms, max {burst.Max} ms");
+        report.ToText(isBrief: true).ShouldContain($"steady p50 {steady.P50} ms, p99 {steady.P99} ms; bursts p50 {burst.P50} ms, p99 {burst.P99} ms");
 
         var json = JsonElement.Parse(report.ToJson());
         json.GetProperty("burst_seconds").GetDouble().ShouldBe(report.BurstSeconds);

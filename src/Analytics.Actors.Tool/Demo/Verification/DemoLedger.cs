@@ -250,8 +250,8 @@ internal sealed class DemoLedger
             var all = latency.All();
             return new LedgerProgress(deadLetterReads, uploadsRead, faultCount, all.P50, all.P99)
             {
-                BetweenBursts = bursts.Steady.Count > 0 ? LatencyReport.Of(bursts.Steady) : null,
-                DuringBursts = bursts.Burst.Count > 0 ? LatencyReport.Of(bursts.Burst) : null,
+                BetweenBursts = LatencyReport.IfAny(bursts.Steady),
+                DuringBursts = LatencyReport.IfAny(bursts.Burst),
             };
         }
     }
