@@ -33,8 +33,7 @@ internal sealed class RelaySender(RelayContext context, string self, string peer
             if (queue.Overflowed.IsCompleted && queue.Clear()) disconnected();
             var openFor = await ConnectAndSendAsync(stopping).ConfigureAwait(false);
             if ((queue.Clear() || openFor is not null) && !stopping.IsCancellationRequested) disconnected();
-            // A connection that fails soon after its handshake counts as a failed attempt. Otherwise a persistent fault would fill the log.
-            if (openFor >= limits.BackoffMax) (backoff, isInterruptionLogged) = (limits.BackoffMin, false);
+            if (IsStable(openFor)) backoff = limits.BackoffMin;
             await Task.Delay(isCompatible ? backoff : limits.MismatchPause, context.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             backoff = backoff * 2 < limits.BackoffMax ? backoff * 2 : limits.BackoffMax;
         }
@@ -62,7 +61,7 @@ internal sealed class RelaySender(RelayContext context, string self, string peer
         }
         catch (Exception failure) when (failure is InvalidDataException || NodeTls.IsConnectionError(failure))
         {
-            if (!stopping.IsCancellationRequested && !isInterruptionLogged)
+            if (!stopping.IsCancellationRequested && (!isInterruptionLogged || IsStable(OpenFor())))
                 context.Logger.RelayInterrupted(peer, timeout.IsCancellationRequested ? "The node did not respond in time." : failure.Message);
             isInterruptionLogged = true;
         }
@@ -72,8 +71,13 @@ internal sealed class RelaySender(RelayContext context, string self, string peer
             context.Logger.RelayFailed(peer, unexpected);
         }
 
-        return openedAt is { } since ? context.Time.GetElapsedTime(since) : null;
+        return OpenFor();
+
+        TimeSpan? OpenFor() => openedAt is { } since ? context.Time.GetElapsedTime(since) : null;
     }
+
+    // A connection that fails soon after its handshake counts as a failed attempt. Otherwise a persistent fault would fill the log.
+    private bool IsStable(TimeSpan? openFor) => openFor >= limits.BackoffMax;
 
     private async Task<bool> ShakeHandsAsync(Stream stream, CancellationToken cancellation)
     {

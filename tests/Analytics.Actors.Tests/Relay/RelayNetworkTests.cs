@@ -150,6 +150,24 @@ public sealed class RelayNetworkTests : IDisposable
     }
 
     [Fact]
+    public async Task The_end_of_a_stable_connection_and_the_failed_reconnects_are_logged_as_one_interruption()
+    {
+        await using RelayEndpoint one = new(a, RelayEndpoint.TestLimits with { BackoffMin = TimeSpan.Zero, BackoffMax = TimeSpan.Zero });
+        var attempts = 0;
+        b.Attach(() => { }, stream => _ = AnswerAndCloseAsync(stream));
+        LoopbackTransport.Join(a, b);
+        await b.Accepted.WaitUntil(streams => streams.Count >= 4);
+        one.Events.All.ShouldContain(seen => seen.Kind == "disconnected");
+        one.Log.Of("RelayInterrupted").Count.ShouldBe(1);
+
+        async Task AnswerAndCloseAsync(Stream stream)
+        {
+            if (attempts++ == 0) await AnswerHelloAsync(stream);
+            await stream.DisposeAsync();
+        }
+    }
+
+    [Fact]
     public async Task Runs_for_unknown_and_removed_nodes_and_after_the_end_are_released()
     {
         var runs = Enumerable.Range(0, 4).Select(id => Run(id, SmallPipelines.Values(1, "S1"))).ToList();
