@@ -21,6 +21,9 @@ internal static partial class NodeLogEvents
         EventName = "MemoryReturned")]
     public static partial void MemoryReturned(this ILogger logger, long before, long after, string milliseconds);
 
+    [LoggerMessage(51, LogLevel.Information, "RuntimeSettings: Processors: {Processors}. Garbage collector: {Collector}.", EventName = "RuntimeSettings")]
+    public static partial void RuntimeSettings(this ILogger logger, int processors, string collector);
+
     [LoggerMessage(100, LogLevel.Information,
         "NodeStarted: Node {NodeId} of group {Group} started with store {StoreId} and {Shards} shards.",
         EventName = "NodeStarted")]

@@ -55,7 +55,10 @@ public class ConcurrentCoreTests
         "default" => PipelineFiles.DefaultConfiguration(),
         "ocpp" => new OcppWorkload().Configuration(keyed: false),
         _ => PipelineFiles.Valid(SmallPipelines.Build(
-            """ "FLAT": { "envelope": "list", "keyed": "station" }, "PICKED": { "transform": "[?value > `1`].{stationId: stationId, on: value > `5`}" } """,
+            """
+            "FLAT": { "envelope": "list", "keyed": "station" },
+            "PICKED": { "envelope": "list", "transform": "[?value > `1`].{stationId: stationId, on: value > `5`}" }
+            """,
             """ "m": { "topics": ["FLAT", "PICKED"] } """)),
     };
 
@@ -73,7 +76,7 @@ public class ConcurrentCoreTests
         static IEnumerable<WorkloadRecord> First(Workload generator, int count) => Enumerable.Range(0, count).Select(number => generator.At(number));
     }
 
-    // Changing field names renew the shared name caches, and unquoted names need the lenient reader.
+    // Changing field names renew the shared name caches, and unquoted names take the path for invalid records.
     private static IEnumerable<WorkloadRecord> Irregular(Random random) => Enumerable.Range(0, 2_000).Select(number =>
     {
         var (station, name) = ($"S{random.Next(8)}", number % 7 == 0 ? "value" : "\"value\"");

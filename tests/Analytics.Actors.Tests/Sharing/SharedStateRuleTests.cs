@@ -39,7 +39,9 @@ public class SharedStateRuleTests
     {
         var statics = Core.GetTypes().Where(type => !type.IsDefined(typeof(CompilerGeneratedAttribute)) && !IsGenerated(type))
             .SelectMany(type => type.GetFields(Declared | BindingFlags.Static));
-        Find(statics, typeof(ShardSettings), typeof(SourceOpening)).ShouldBe([.. BuiltOnce.Concat(Caches).Order(StringComparer.Ordinal)]);
+        var found = Find(statics, typeof(ShardSettings), typeof(SourceOpening));
+        found.Except(BuiltOnce).Except(Caches).ShouldBeEmpty("Move this state into a shard, or make it safe to share and list it in this test.");
+        BuiltOnce.Concat(Caches).Except(found).ShouldBeEmpty("Remove these fields from the lists.");
     }
 
     [Fact]

@@ -52,6 +52,7 @@ internal static class NodeCommand
         using var telemetry = TelemetryExport.Begin(options, logging);
         var logger = logging.CreateLogger("Analytics.Actors.Node");
         using var memory = new MemoryTrimmer(logger, options.Limits.HugePages ? new HugePages() : null);
+        logger.RuntimeSettings(Environment.ProcessorCount, CollectorMode.Current);
         logger.EffectiveConfiguration(options.Describe());
         await using var served = new ServedNode(plan, logging, modules);
         var node = served.Host;
