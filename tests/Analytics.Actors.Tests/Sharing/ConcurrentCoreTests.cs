@@ -57,7 +57,7 @@ public class ConcurrentCoreTests
         _ => PipelineFiles.Valid(SmallPipelines.Build(
             """
             "FLAT": { "envelope": "list", "keyed": "station" },
-            "PICKED": { "envelope": "list", "transform": "[?value > `1`].{stationId: stationId, on: value > `5`}" }
+            "PICKED": { "envelope": "list", "transform": "value[?value > `1`].{stationId: stationId, on: value > `5`}" }
             """,
             """ "m": { "topics": ["FLAT", "PICKED"] } """)),
     };

@@ -15,8 +15,8 @@ public class SharedStateRuleTests
 
     private static readonly Assembly Core = typeof(ShardSettings).Assembly;
 
-    // These types synchronize themselves. A run has one writer, and is only read after it was handed to the executors.
-    private static readonly string[] ThreadSafeTypes = ["BufferPool", "RoutedRun"];
+    // These pools synchronize themselves, and an object that is taken from them belongs to one thread.
+    private static readonly string[] ThreadSafeTypes = ["BufferPool", "ConcurrentBag`1"];
 
     // Written only while their owner is built, before another thread can see it.
     private static readonly string[] BuiltOnce =
