@@ -24,6 +24,20 @@ public class OutcomePriorityTests
         turns.WaitFor(Long, -3_600_000).ShouldBeNull("also where the clock was set back");
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(8, true)]
+    public void A_large_record_is_a_burst_although_each_executor_sees_only_its_share(int executors, bool isBurst)
+    {
+        var shared = new OutcomePriority(executors);
+        shared.TurnEnded(isForAnswers: false, isEmpty: false, 1_000 / 8, 0);
+        shared.IsInBurst.ShouldBe(isBurst);
+        shared.TurnEnded(isForAnswers: true, isEmpty: false, 40, 1);
+        shared.IsInBurst.ShouldBe(isBurst);
+        shared.TurnEnded(isForAnswers: true, isEmpty: false, 8, 2);
+        shared.IsInBurst.ShouldBeFalse();
+    }
+
     [Fact]
     public void Where_no_call_comes_back_records_go_on_and_many_at_once()
     {

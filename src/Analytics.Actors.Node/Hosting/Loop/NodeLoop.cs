@@ -151,7 +151,7 @@ internal sealed class NodeLoop
         try
         {
             var time = new TimePassed();
-            var answersFirst = new OutcomePriority();
+            var answersFirst = new OutcomePriority(router.ExecutorCount);
             while (!isEnding)
             {
                 Volatile.Write(ref turns, turns + 1);

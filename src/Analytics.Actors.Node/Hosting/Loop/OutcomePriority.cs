@@ -4,7 +4,8 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 /// Decides when the shard loop processes module call outcomes before it takes more records. A record that stays in Kafka adds nothing to checkpoints,
 /// and its batches have no deadline yet. If calls are slow, the loop still takes records, so that windows stay current.
 /// </summary>
-internal sealed class OutcomePriority
+/// <param name="executors">The number of shard executors of the node. Each of them sees only its share of the calls that a record triggers.</param>
+internal sealed class OutcomePriority(int executors = 1)
 {
     /// <summary>Above this number of pending calls, the next loop iterations process only outcomes.</summary>
     private const int MaxPending = 1_000;
@@ -12,11 +13,13 @@ internal sealed class OutcomePriority
     /// <summary>The maximum time that records are held back after an iteration that took records.</summary>
     private const long MaxHoldMs = 250;
 
-    // An iteration that adds this many pending calls starts a burst. The burst ends when few calls remain or when its time limit expires.
+    // An iteration that adds this many pending calls on a node starts a burst. The burst ends when few calls remain or when its time limit expires.
     private const int BurstCalls = 500, FewCalls = 64;
     private const long BurstMs = 25;
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(25), BurstWait = TimeSpan.FromMilliseconds(2);
+
+    private readonly int burstCalls = Math.Max(BurstCalls / executors, 2), fewCalls = FewCalls / executors;
 
     // The end time of the last iteration that took records. Null if a wait for outcomes has returned nothing since then.
     private long? recordsMs;
@@ -45,11 +48,11 @@ internal sealed class OutcomePriority
     /// <param name="nowOwed">The number of pending calls after the iteration.</param>
     public void TurnEnded(bool isForAnswers, bool isEmpty, int nowOwed, long nowMs)
     {
-        var starts = !isForAnswers && nowOwed - pending >= BurstCalls;
-        var resumes = isUnanswered && !IsInBurst && nowOwed < pending && nowOwed > FewCalls;
+        var starts = !isForAnswers && nowOwed - pending >= burstCalls;
+        var resumes = isUnanswered && !IsInBurst && nowOwed < pending && nowOwed > fewCalls;
         isUnanswered = starts || (isUnanswered && nowOwed >= pending);
         if (!isForAnswers || resumes) (recordsMs, DataBytes, IsInBurst) = (nowMs, Mailbox<object>.DataBytesPerTake, starts || resumes);
-        else if (IsInBurst) IsInBurst = !isEmpty && nowOwed > FewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
+        else if (IsInBurst) IsInBurst = !isEmpty && nowOwed > fewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
         else if (isEmpty) (recordsMs, DataBytes) = (null, 4 * Mailbox<object>.DataBytesPerTake);
         pending = nowOwed;
     }
