@@ -117,6 +117,8 @@ internal static class Simulator
             world.Run(world.NowMs + 500);
         }
 
+        // The wait is long compared with a run, so only some runs include it.
+        if (world.Chance(0.2)) cluster.Checkers.Streams.VerifyStreamsResume();
         cluster.Stop();
         for (var waitedMs = 0; !cluster.IsStopped; waitedMs += 500)
         {

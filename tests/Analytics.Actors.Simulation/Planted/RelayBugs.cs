@@ -38,11 +38,14 @@ internal static class RelayBugs
         () => new("hub-never-pauses", "7: the hub stops fetching when no reader has room")
         {
             OnHubEffects = effects => effects.RemoveAll(effect => effect is PauseSource { Pause: true }),
+            // This workload has enough records per partition to keep a shard full.
+            UsesForecasts = true,
         },
         () => new("every-node-fetches", "relay: a calm cluster fetches each record once")
         {
             OnHubMessage = (_, message) => message is PeersChanged ? null : message,
         },
+        NeverSubscribesAgain,
         () => new("isolation-per-executor", "5: the last attempt after crashes runs alone in its process") { IsolatesPerExecutor = true },
     ];
 
@@ -63,6 +66,19 @@ internal static class RelayBugs
             effects.RemoveAll(effect => effect is ReadSource read && partitions.Contains(read.Opening.Partition));
         },
     };
+
+    private static PlantedBug NeverSubscribesAgain()
+    {
+        HashSet<(string Peer, TopicPartition Partition)> failed = [];
+        return new PlantedBug("stream-never-resumed", "relay: a node returns to its relay after a fallback")
+        {
+            OnHubEffects = effects =>
+            {
+                failed.UnionWith(effects.OfType<StreamFellBack>().Select(fallback => (fallback.Peer, fallback.Partition)));
+                effects.RemoveAll(effect => effect is SendToPeer { Message: Subscribe request } send && failed.Contains((send.Peer, request.Partition)));
+            },
+        };
+    }
 
     private static HubMessage WithOwnFingerprint(SimulatedProcess process, HubMessage message) => message switch
     {

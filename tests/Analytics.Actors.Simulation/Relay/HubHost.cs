@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
 
-/// <summary>Runs the production <see cref="FetchHub"/> of one process, and executes its effects on the consumers, the executors and the relay network.</summary>
+/// <summary>Runs the production <see cref="FetchHub"/> of one process, and executes its effects on consumers, executors and peers.</summary>
 internal sealed class HubHost
 {
     private readonly SimulatedProcess process;

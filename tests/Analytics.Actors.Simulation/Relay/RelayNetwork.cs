@@ -18,6 +18,17 @@ internal sealed class RelayNetwork(Cluster cluster)
 
     private IEnumerable<SimulatedProcess> Members => cluster.Alive.Where(process => process.Hub.CanRelay && !process.IsExpelled);
 
+    /// <summary>Describes each partition that a node with shards fetches itself, although it can reach the relay of that partition.</summary>
+    public IEnumerable<string> MissingStreams =>
+        from process in Members
+        where process.Executors.Running.Any()
+        let peers = new RelayPeers(process.Hub.Name, [.. Members.Select(member => member.Hub.Name).Order(StringComparer.Ordinal)])
+        from partition in cluster.Sources.Except(process.Hub.Streamed)
+        from relay in Members
+        where process.Hub.OpeningOf(partition) is { } opening && peers.RelayOf(opening) == relay.Hub.Name
+            && World.NowMs >= Math.Max(Between(process.Node, relay.Node).BlockedUntilMs, Between(relay.Node, process.Node).BlockedUntilMs)
+        select $"{process.Name} does not stream {partition} from {relay.Name}";
+
     /// <summary>Each hub receives the new list of peers, but not all at the same time.</summary>
     public void MembersChanged()
     {

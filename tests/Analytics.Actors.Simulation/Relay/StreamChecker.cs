@@ -7,7 +7,8 @@ namespace Analytics.Actors.Simulation;
 
 /// <summary>
 /// Checks the shared fetches. A relay stays within its limit of unacknowledged bytes. A streamed run names the outputs that the log has in its range.
-/// A shard whose own node is healthy does not wait long for another node. In a calm run, the cluster fetches each record once.
+/// A shard whose own node is healthy does not wait long for another node. Streams resume after the faults, and a calm cluster fetches each
+/// record once.
 /// </summary>
 internal sealed class StreamChecker(Cluster cluster)
 {
@@ -19,6 +20,7 @@ internal sealed class StreamChecker(Cluster cluster)
 
     // A subscriber learns of new records from a poll every two seconds, and its own fetch may then be two seconds late. The rest is a margin.
     private const long FallbackMs = 7_000;
+    private const long ResumeMs = 40_000;
 
     private readonly Dictionary<(SimulatedProcess Relay, string Peer), long> acknowledged = [];
     private readonly HashSet<(TopicPartition Partition, long Offset)> records = [];
@@ -72,6 +74,13 @@ internal sealed class StreamChecker(Cluster cluster)
             if (row.Origin.Length > 0 && !run.Outputs.Any(output => output.Offset == offset))
                 Report($"{process.Name}: a streamed run of {run.Partition} does not list offset {offset} as an output", $"{run.Partition}");
         }
+    }
+
+    /// <summary>Checks in an idle cluster that the nodes return to their relays. It waits for the longest pause between two subscriptions.</summary>
+    public void VerifyStreamsResume()
+    {
+        for (var limitMs = World.NowMs + ResumeMs; World.NowMs < limitMs && cluster.Relay.MissingStreams.Any();) World.Run(World.NowMs + PollMs);
+        foreach (var missing in cluster.Relay.MissingStreams) Report($"{missing}, long after the last fault", missing.Split(' ')[0]);
     }
 
     /// <summary>Checks at the end of a calm run that the nodes have shared their fetches.</summary>

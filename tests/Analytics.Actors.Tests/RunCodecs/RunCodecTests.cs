@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Reflection;
+using System.Security.Cryptography;
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
@@ -86,7 +87,7 @@ public class RunCodecTests
             "016306000020020180F8E8AFCF66B7A0BEBC08010F02206176726F7B2273746174696F6E4964223A225331222C2276616C7565223A317D070004001C08021C8001030180F8E8"
             + "AFCF6600074D45544552530402000101040001096261642D6176726F02185468652076616C7565206973207472756E63617465642E04ECA2E8CA0C01000302000100010000");
         var all = All.OrderBy(pair => pair.Key, StringComparer.Ordinal).SelectMany(pair => Encode(WithFixedDetails(pair.Value.Split()), AllShards));
-        Assert.NotEmpty(all);
+        Convert.ToHexString(SHA256.HashData([.. all])).ShouldBe("68EA9650AAE8EF13981702CD2F21ED0F1AC24B30C077B854993ACBB8357DDDB0");
     }
 
     [Fact]

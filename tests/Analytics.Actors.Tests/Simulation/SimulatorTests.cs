@@ -33,6 +33,18 @@ public class SimulatorTests
     }
 
     [Fact]
+    public void Nodes_share_their_fetches_in_a_calm_run_and_fall_back_under_faults()
+    {
+        var calm = Simulator.Run(5, PlantedBug.None, 4);
+        calm.Scenario.IsCalm.ShouldBeTrue();
+        calm.Findings.ShouldBeEmpty();
+        calm.Checkers.Streams.RunsStreamed.ShouldBePositive();
+        var faulty = Simulator.Run(4, PlantedBug.None, 4);
+        faulty.Findings.ShouldBeEmpty();
+        faulty.Checkers.Streams.Fallbacks.ShouldBePositive();
+    }
+
+    [Fact]
     public void A_seed_of_the_telemetry_workload_is_reproducible()
     {
         var telemetry = PlantedBug.None with { UsesTelemetry = true };
