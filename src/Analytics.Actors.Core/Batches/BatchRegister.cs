@@ -37,6 +37,7 @@ internal sealed class BatchRegister(
     private readonly Dictionary<BatchKey, Batch> batches = [];
     private readonly Dictionary<BatchKey, Batch> finished = [];
     private readonly BatchTimers timers = new();
+    private readonly BatchStateWriter writer = new();
 
     // The finished batches, oldest first, and the number of stations that they retain.
     private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
@@ -235,7 +236,7 @@ internal sealed class BatchRegister(
         // Deletions go first, because a removed window may have been reopened.
         entities.AddRange(gone);
         if (!settings.HasStore) dirty.Clear();
-        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax);
+        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax, writer);
         dirty.Clear();
         gone.Clear();
     }

@@ -2,51 +2,16 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
-using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
-/// Serializes a batch as a base row and delta rows. A delta row holds the changed members and all scalar fields, so a large batch is not rewritten
-/// for each outcome.
+/// Reads the base row and the delta rows of a batch, which <see cref="BatchStateWriter"/> writes. A delta row holds the changed members and all
+/// scalar fields, so a large batch is not rewritten for each outcome.
 /// </summary>
 internal static class BatchStateMessage
 {
     private const char KeySeparator = '\u001f';
-
-    public static byte[] Save(Batch batch, IEnumerable<BatchMember> members)
-    {
-        var state = new BatchState
-        {
-            Module = batch.Key.Module,
-            Batch = ToMessage(batch.Opening with { RecordMs = 0 }),
-            ManifestSeen = batch.HasManifest,
-            OpenedMs = batch.OpenedMs,
-            DeadlineMs = batch.DeadlineMs,
-            EndedMs = batch.EndedMs,
-            RetainedUntilMs = batch.RetainedUntilMs,
-            Revision = batch.Revision,
-            ExpectedCount = batch.IsFinished ? batch.ExpectedCount : 0,
-            RevisionDueMs = batch.RevisionDueMs,
-            Reprocessed = batch.IsReprocessed,
-            RecordMs = batch.RecordMs,
-        };
-        if (batch.PipelineVersion is { } number) state.PipelineVersion = number;
-        string? version = null;
-        foreach (var member in members)
-        {
-            // Results almost always share one version, so the row holds it once.
-            if (member.HasResult) state.Version = version ??= member.Version;
-            if (member.Reported > 0) state.Answers.Add(ToMessage(member));
-            if (member.HasResult && member.Version != version) state.Answers[^1].Version = member.Version;
-            if (member is { HasResult: true, ForecastStartMs: { } startMs }) state.Answers[^1].ForecastStartMs = startMs;
-            if (member.Announced == 0) continue;
-            state.Expected.Add(member.Station);
-            if (batch.WindowStartMs is not null) state.Announced.Add(member.Announced);
-        }
-
-        return state.ToByteArray();
-    }
 
     /// <summary>Key of a further row: that of the batch, U+001F, its number.</summary>
     public static string TailKey(BatchKey key, int row) =>
@@ -82,17 +47,6 @@ internal static class BatchStateMessage
         loaded.Restore(state, bytes.Length, false);
         return loaded;
     }
-
-    private static BatchAnswerState ToMessage(BatchMember member) => new()
-    {
-        Station = member.Station,
-        Outcome = (int)member.Outcome,
-        Result = member.Result,
-        Reason = member.Reason,
-        Answered = member.Reported == 1 ? 0 : member.Reported,
-        Told = member.IsUploaded,
-        Kept = member.IsKept,
-    };
 
     public static OpenBatch ToMessage(in PendingBatch debt)
     {

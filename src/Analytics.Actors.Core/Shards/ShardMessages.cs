@@ -23,6 +23,9 @@ internal sealed class ShardMessages(
     private readonly MessageSender sender = new();
     private readonly List<(ShardId To, Told Told)> told = [];
     private readonly List<(ShardId To, Heard Heard)> heard = [];
+
+    // The messages that are being assembled, by receiving shard.
+    private readonly SortedList<int, (ShardMessage Message, long Bytes)> messages = [];
     private long? askedMs;
 
     /// <summary>When something is to be sent again, ms; null: nothing is.</summary>
@@ -32,8 +35,9 @@ internal sealed class ShardMessages(
     public void Receive(ShardMessage message, long nowMs)
     {
         if (message.StoreId != settings.StoreId) return;
-        foreach (var known in message.Heard)
+        for (var index = 0; index < message.Heard.Count; index++)
         {
+            var known = message.Heard[index];
             var lane = new TopicPartition(known.Lane, message.From);
             outbox.Acknowledged(lane, known.UpTo);
             sender.Acknowledge(lane, known.UpTo);
@@ -41,8 +45,9 @@ internal sealed class ShardMessages(
 
         if (message.Asks) sender.Resend(new ShardId(message.From));
         if (calls.IsClosed) return;
-        foreach (var entry in message.Told)
+        for (var index = 0; index < message.Told.Count; index++)
         {
+            var entry = message.Told[index];
             // What comes of a source now would have what was sent before it taken for a repeat.
             if (outbox.HasPriorityMessages && MessageChannel.SourceOf(entry.Lane) is not null)
             {
@@ -66,8 +71,11 @@ internal sealed class ShardMessages(
         var asks = !calls.IsClosed
             && (askedMs is not { } before
                 || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.Fullness < 0.5 && batches.HasCapacity));
-        if (told.Count + heard.Count == 0 && !asks) return;
-        var messages = new SortedDictionary<int, (ShardMessage Message, long Bytes)>();
+        if (told.Count + heard.Count > 0 || asks) Send(asks, nowMs, effects);
+    }
+
+    private void Send(bool asks, long nowMs, List<NodeEffect> effects)
+    {
         ShardMessage MessageTo(int to, long bytes = 0)
         {
             var message = messages.TryGetValue(to, out var begun) ? begun.Message : new ShardMessage { StoreId = settings.StoreId, From = shard, To = to };
@@ -95,7 +103,8 @@ internal sealed class ShardMessages(
             MessageTo(to.Value, entry.Value.Length).Told.Add(entry);
         }
 
-        foreach (var (message, _) in messages.Values) effects.Add(new SendMessage(message));
+        for (var index = 0; index < messages.Count; index++) effects.Add(new SendMessage(messages.GetValueAtIndex(index).Message));
+        messages.Clear();
         told.Clear();
         heard.Clear();
     }

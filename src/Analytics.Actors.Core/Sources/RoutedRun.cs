@@ -24,6 +24,9 @@ internal sealed class RoutedRun
     // The row numbers grouped by shard, and the start of each shard's group.
     private int[] rows = [];
     private int[] starts = [];
+
+    // The array that becomes the starts when the pooled run is indexed again.
+    private int[] spareStarts = [];
     private int holders;
     private ReadOnlyMemory<byte> lastValue;
 
@@ -190,7 +193,8 @@ internal sealed class RoutedRun
     private void IndexRows(int shards)
     {
         if (Events.Records.Count == 0) return;
-        starts = new int[shards + 1];
+        if (spareStarts.Length != shards + 1) spareStarts = new int[shards + 1];
+        Array.Clear(starts = spareStarts);
         foreach (ref readonly var record in Events.Records.Span) starts[record.Shard + 1]++;
         for (var shard = 0; shard < shards; shard++) starts[shard + 1] += starts[shard];
         if (rows.Length < Events.Records.Count) rows = new int[Events.Records.Count];

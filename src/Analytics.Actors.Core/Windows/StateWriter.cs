@@ -90,7 +90,12 @@ internal sealed class StateWriter
 
     public void Text(int field, string text)
     {
-        if (text.Length == 0) return;
+        if (text.Length > 0) OptionalText(field, text);
+    }
+
+    /// <summary>Writes a string with explicit presence, or an element of a repeated field, even if it is empty.</summary>
+    public void OptionalText(int field, string text)
+    {
         var mark = Length;
         Encoding.UTF8.GetBytes(text, Reserve(Encoding.UTF8.GetByteCount(text)));
         Close(field, mark);
