@@ -355,7 +355,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         buffer.Add(reading, records);
         reading.Lag = Math.Max(0, (end ?? 0) - reading.Next);
         if (reading.Lag >= BacklogUntil) reading.BusyMs = NowMs;
-        if (gate is not null) gate.Fetched(reading);
+        if (gate is not null) gate.Fetched(reading, NowMs);
         else mustShed |= HasBacklog(reading) || (reading.IsPaused && buffer.Bytes > bytesMax / 2);
     }
 
@@ -370,7 +370,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
             (reading.Next, reading.LeaderEpoch) = (end, null);
         }
 
-        if (gate is not null) gate.Fetched(reading);
+        if (gate is not null) gate.Fetched(reading, NowMs);
         else mustShed |= reading.IsPaused && buffer.Bytes > bytesMax / 2;
     }
 

@@ -24,7 +24,7 @@ internal sealed unsafe class FetchGate : IDisposable
     // Allows the next fetch of a partition while the records of its previous fetch are being delivered.
     private const long PartitionBytesMax = 2 * TurnBytes;
 
-    // A partition whose broker does not respond stays open, but gives up its turn.
+    // A turn that has lasted this long is overdue.
     private const long TurnMs = 100;
 
     // RD_KAFKA_EVENT_DESCRIBECONSUMERGROUPS_RESULT
@@ -36,6 +36,7 @@ internal sealed unsafe class FetchGate : IDisposable
     private readonly Queue<AssignedPartition> line = new();
     private readonly Dictionary<AssignedPartition, long> turns = [];
     private IntPtr plugged, retired;
+    private long overdueServedMs;
     private bool isDisposed;
 
     /// <param name="bytesMax">No partition gets a turn while the buffer holds this many bytes.</param>
@@ -67,9 +68,9 @@ internal sealed unsafe class FetchGate : IDisposable
     public void Unassigned(AssignedPartition partition) => turns.Remove(partition);
 
     /// <summary>Ends a partition's turn after a response. A partition at the end of its log stays open, so that new records arrive at once.</summary>
-    public void Fetched(AssignedPartition partition)
+    public void Fetched(AssignedPartition partition, long nowMs)
     {
-        turns.Remove(partition);
+        if (turns.Remove(partition, out var sinceMs) && nowMs - sinceMs > TurnMs) overdueServedMs = nowMs;
         if (partition.Lag is not 0 || !HasRoom(partition)) Hold(partition);
     }
 
@@ -84,11 +85,7 @@ internal sealed unsafe class FetchGate : IDisposable
     /// <summary>Opens the partitions whose turn has come.</summary>
     public void Admit(long nowMs)
     {
-        foreach (var (partition, sinceMs) in turns)
-        {
-            if (nowMs - sinceMs > TurnMs) turns.Remove(partition);
-        }
-
+        if (AwaitsOverdue(nowMs)) return;
         while (turns.Count < TurnsMax && line.TryPeek(out var next))
         {
             if (HasRoom(next))
@@ -139,6 +136,20 @@ internal sealed unsafe class FetchGate : IDisposable
     }
 
     private static bool HasRoom(AssignedPartition partition) => partition is { IsFetching: true, IsPaused: false, BufferedBytes: < PartitionBytesMax };
+
+    // A broker returns a batch above max.partition.fetch.bytes only if no earlier partition of the request has records. Overdue partitions are
+    // therefore fetched alone. If that does not help either, their broker is not responding, and they stay open without a turn.
+    private bool AwaitsOverdue(long nowMs)
+    {
+        var awaits = false;
+        foreach (var (partition, sinceMs) in turns)
+        {
+            if (nowMs - Math.Max(sinceMs + TurnMs, overdueServedMs) > TurnMs) turns.Remove(partition);
+            else awaits |= nowMs - sinceMs > TurnMs;
+        }
+
+        return awaits;
+    }
 
     private void Hold(AssignedPartition partition)
     {
