@@ -97,7 +97,8 @@ internal sealed class PythonScenario : IBenchScenario
         await using var modules = LocalModules.Load(InputFiles.Pipeline(pipeline), CodeOptions.Beside(pipeline), TextWriter.Null);
         var input = new ModuleInput("1", 0, [], new Core.Modules.DataQuality
         {
-            AvailableTopics = [Topic], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [new string('x', EchoWorkload.Bytes)],
+            AvailableTopics = [Topic], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [],
+            Overwritten = [new string('x', EchoWorkload.Bytes)],
         });
         List<double> took = [];
         for (var call = 0; call < Single; call++)
