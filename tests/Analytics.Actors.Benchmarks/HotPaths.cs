@@ -31,9 +31,9 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
         ["routed"] = () => new NotKeyed(bytesMax: 64),
         ["push"] = () => new Push(bytesMax: 15_000),
         ["input-after-push"] = () => new Input(isAfterPush: true, bytesMax: 29_000),
-        ["input-after-other"] = () => new Input(isAfterPush: false, bytesMax: 2_800),
-        ["result"] = () => new ResultPath(bytesMax: 4_400),
-        ["result-of-default-pipeline"] = () => new FleetPath(bytesMax: 14_000),
+        ["input-after-other"] = () => new Input(isAfterPush: false, bytesMax: 2_400),
+        ["result"] = () => new ResultPath(bytesMax: 4_300),
+        ["result-of-default-pipeline"] = () => new FleetPath(bytesMax: 13_500),
         ["save"] = () => new Save(bytesMax: 2_600_000),
     };
 
