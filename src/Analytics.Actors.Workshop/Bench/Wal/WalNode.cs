@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Tool.Demo;
@@ -14,6 +15,7 @@ internal sealed partial class WalNode : IAsyncDisposable
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-bench-");
     private readonly HttpClient http = new();
     private BenchProcess? process;
+    private Uri? metrics;
 
     /// <summary>Starts the node, and waits until it reads its topics.</summary>
     /// <param name="program">See <see cref="BenchOptions.Program"/>.</param>
@@ -42,7 +44,8 @@ internal sealed partial class WalNode : IAsyncDisposable
         process = BenchProcess.StartOf(program, "node", "--config", file, SelfLauncher.UntilInputEnds);
         var started = await process.RequestAsync(
             null, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
-        http.BaseAddress = new Uri(ApiAddress().Match(started).Value);
+        var addresses = Address().Matches(started);
+        (http.BaseAddress, metrics) = (new Uri(addresses[0].Value), new Uri($"{addresses[1].Value}metrics"));
         for (var waited = Stopwatch.StartNew(); ; await Task.Delay(PollInterval, cancellation).ConfigureAwait(false))
         {
             if (process.HasExited || waited.Elapsed > StartLimit)
@@ -61,6 +64,15 @@ internal sealed partial class WalNode : IAsyncDisposable
         return (Sum("records_fetched"), Sum("uploads"), (long)counters["checkpoints"]!, process!.ProcessorSeconds());
     }
 
+    /// <summary>Returns the total duration of all commits in seconds, and the cumulative buckets of their histogram.</summary>
+    public async Task<(double Seconds, List<(double Limit, double Count)> Buckets)> CommitDurationsAsync(CancellationToken cancellation)
+    {
+        static double Number(Group group) => group.Value == "+Inf" ? double.PositiveInfinity : double.Parse(group.Value, CultureInfo.InvariantCulture);
+        var samples = CommitSample().Matches(await http.GetStringAsync(metrics, cancellation).ConfigureAwait(false))
+            .ToLookup(sample => sample.Groups[1].Success, sample => sample.Groups);
+        return (samples[false].Sum(sum => Number(sum[2])), [.. samples[true].Select(bucket => (Number(bucket[1]), Number(bucket[2])))]);
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (process is not null) await process.DisposeAsync().ConfigureAwait(false);
@@ -69,5 +81,8 @@ internal sealed partial class WalNode : IAsyncDisposable
     }
 
     [GeneratedRegex(@"http://[0-9.]+:[0-9]+/")]
-    private static partial Regex ApiAddress();
+    private static partial Regex Address();
+
+    [GeneratedRegex("""^data_analysis_checkpoint_seconds_(?:sum|bucket\{.*le="([^"]+)")\S* (\S+)""", RegexOptions.Multiline)]
+    private static partial Regex CommitSample();
 }

@@ -71,6 +71,7 @@ internal sealed class WalScenario : IBenchScenario
     {
         if (await meter.StartAsync(cancellation).ConfigureAwait(false) is { } refusal)
             progress.Report($"Measuring only the total, because the extension pg_walinspect is not available: {refusal}");
+        var before = await node.CommitDurationsAsync(cancellation).ConfigureAwait(false);
         var first = await node.CountAsync(cancellation).ConfigureAwait(false);
         var (last, time, seconds) = (first, Stopwatch.StartNew(), 0.0);
         while (time.Elapsed < duration)
@@ -92,12 +93,17 @@ internal sealed class WalScenario : IBenchScenario
             figures.Add(Figure("rows written", meter.Rows / records, "rows/record"));
         }
 
+        var after = await node.CommitDurationsAsync(cancellation).ConfigureAwait(false);
+        var buckets = after.Buckets.Select((bucket, index) => (bucket.Limit, Count: bucket.Count - before.Buckets.ElementAtOrDefault(index).Count)).ToList();
+        var commits = buckets[^1].Count;
         return
         [
             .. figures,
             Figure("input", records / seconds, "records/s"),
             Figure("output", (last.Uploads - first.Uploads) / seconds, "uploads/s"),
             Figure("commits", (last.Commits - first.Commits) / seconds, "commits/s"),
+            Figure("commit duration, mean", (after.Seconds - before.Seconds) * 1e3 / commits, "ms"),
+            Figure("commit duration, p99 at most", buckets.First(bucket => bucket.Count >= 0.99 * commits).Limit * 1e3, "ms"),
             Figure("CPU time of the node", (last.ProcessorSeconds - first.ProcessorSeconds) * 1e6 / records, "us/record"),
         ];
     }
