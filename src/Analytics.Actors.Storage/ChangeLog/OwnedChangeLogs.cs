@@ -10,6 +10,9 @@ namespace Analytics.Actors.Storage.ChangeLog;
 /// </summary>
 internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
 {
+    // A busy shard has large checkpoints, mostly of pending calls that the next checkpoints delete. Its log must have room for several of them.
+    private const int ChangedPerCheckpoint = 4;
+
     private readonly ConcurrentDictionary<ShardId, OwnedChangeLog> logs = [];
     private readonly Lock gate = new();
     private volatile bool hasEarlierNodes;
@@ -82,9 +85,11 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
 
     private bool MayAppend(OwnedChangeLog log, ShardCheckpoint checkpoint, int factor)
     {
-        if (HasEarlierNodes || checkpoint.Release || ShardChanges.BytesOf(checkpoint) > limits.CheckpointBytes) return false;
+        if (HasEarlierNodes || checkpoint.Release) return false;
+        if (checkpoint.Entities.Count > limits.CheckpointEntities || ShardChanges.BytesOf(checkpoint) > limits.CheckpointBytes) return false;
+        var changedBytesMax = Math.Max(limits.ChangedBytes, ChangedPerCheckpoint * log.Changes.LargestBytes);
         var hasRoom = log.Encoder is { } encoder
-            ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * limits.ChangedBytes
+            ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * changedBytesMax
                 && encoder.InputBytes < factor * limits.InputBytes
             : log.Changes.Count == 0 && (logs.Count <= limits.OpenLogs || logs.Count(other => other.Value.Encoder is not null) < limits.OpenLogs);
         return hasRoom && log.Accepts(checkpoint);
@@ -109,13 +114,16 @@ internal sealed record ChangeLogLimits
     public int Checkpoints { get; init; } = 2_000;
 
     /// <summary>The uncompressed size of the rows that a takeover reads.</summary>
-    public long InputBytes { get; init; } = 4 * 1024 * 1024;
+    public long InputBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>The size of the net changes. The owner keeps them in memory, and results wait while a compaction writes them.</summary>
     public long ChangedBytes { get; init; } = 512 * 1024;
 
-    /// <summary>A larger checkpoint goes to the tables directly. It belongs to a backlog, which has few repeated writes and no CPU time to spare.</summary>
-    public long CheckpointBytes { get; init; } = 128 * 1024;
+    /// <summary>A checkpoint with more entities goes to the tables directly. It belongs to a backlog, which rarely writes a row again soon.</summary>
+    public int CheckpointEntities { get; init; } = 500;
+
+    /// <summary>A larger checkpoint goes to the tables directly.</summary>
+    public long CheckpointBytes { get; init; } = 1024 * 1024;
 
     /// <summary>The number of shards per process that use their log at one time. Each needs an encoder of about 1 MB.</summary>
     public int OpenLogs { get; init; } = 64;

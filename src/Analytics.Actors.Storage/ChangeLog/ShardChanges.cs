@@ -25,6 +25,9 @@ internal sealed class ShardChanges
     /// <summary>The approximate size of the entities and outputs that a compaction would write.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The approximate size of the largest checkpoint that was added.</summary>
+    public long LargestBytes { get; private set; }
+
     /// <summary>Returns the approximate size of a checkpoint's entities and outputs.</summary>
     public static long BytesOf(ShardCheckpoint checkpoint)
     {
@@ -43,7 +46,7 @@ internal sealed class ShardChanges
     /// <summary>Adds the next checkpoint. Its outputs must have higher sequence numbers than all earlier outputs of their destinations.</summary>
     public void Add(ShardCheckpoint checkpoint)
     {
-        (last, Count) = (checkpoint, Count + 1);
+        (last, Count, LargestBytes) = (checkpoint, Count + 1, Math.Max(LargestBytes, BytesOf(checkpoint)));
         for (var index = 0; index < checkpoint.Entities.Count; index++)
         {
             var entity = checkpoint.Entities[index];

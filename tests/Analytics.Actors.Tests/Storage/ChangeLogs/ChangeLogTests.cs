@@ -108,6 +108,19 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         (await CountAsync("change_log"), await CountAsync("outbox"), await CountAsync("entity"), await CountAsync("mark")).ShouldBe((0, 1, 20, 1));
     }
 
+    [Theory]
+    [InlineData(1, 600_000, 6)]
+    [InlineData(1, 2_000_000, 0)]
+    [InlineData(600, 1, 0)]
+    public async Task A_busy_shard_uses_its_log_unless_a_checkpoint_exceeds_a_limit(int stations, int bytesEach, int logged)
+    {
+        var store = await OpenAsync();
+        var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
+        List<EntityState> entities = [.. Enumerable.Range(0, stations).Select(id => new EntityState(EntityKind.Station, $"{id}", new byte[bytesEach]))];
+        for (var number = 1; number <= 6; number++) await store.CommitAsync([Empty(Zero, epoch, number) with { Entities = entities }], default);
+        (await CountAsync("change_log")).ShouldBe(logged);
+    }
+
     [Fact]
     public async Task No_log_is_written_while_a_node_of_the_previous_release_runs()
     {
