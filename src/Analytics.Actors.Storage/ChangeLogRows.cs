@@ -19,23 +19,48 @@ internal static class ChangeLogRows
     /// </summary>
     public const string RaiseEpoch = "epoch = epoch + 1, log_epoch = log_epoch + 1";
 
-    /// <summary>Queues a query for the rows of a shard's log, in order.</summary>
-    public static List<ChangeLogRow> Query(StoreSession session, ShardId shard) => session.Query(
-        "SELECT checkpoint, changes FROM change_log WHERE shard = $1 ORDER BY checkpoint", row => new ChangeLogRow(row.Integer(0), row.Blob(1)), shard.Value);
+    /// <summary>
+    /// Queues the queries for a shard's log, which need a snapshot or the lock on the shard's row. After they have been sent, the returned function
+    /// checks that the log is complete, and decodes it.
+    /// </summary>
+    public static Func<ShardChanges> Query(StoreSession session, ShardId shard)
+    {
+        var ends = session.Query(
+            "SELECT log_epoch IS NOT NULL, checkpoint FROM shard WHERE shard = $1", row => (HasLog: row.Boolean(0), Number: row.Integer(1)), shard.Value);
+        var rows = session.Query(
+            "SELECT checkpoint, changes FROM change_log WHERE shard = $1 ORDER BY checkpoint",
+            row => new ChangeLogRow(row.Integer(0), row.Blob(1)), shard.Value);
+        return () =>
+        {
+            ChangeLogFormat.RequireComplete(shard, rows, ends[0].HasLog, ends[0].Number);
+            return ChangeLogFormat.Read(shard, rows);
+        };
+    }
 
     public static async ValueTask<ShardChanges> ReadAsync(StoreSession session, ShardId shard)
     {
-        var rows = Query(session, shard);
+        var decode = Query(session, shard);
         await session.SendAsync().ConfigureAwait(false);
-        return ChangeLogFormat.Read(shard, rows);
+        return decode();
+    }
+
+    /// <summary>Compacts a claimed log without a checkpoint. Returns false if somebody else has taken over or written the shard.</summary>
+    public static async ValueTask<bool> CompactAsync(StoreSession session, OwnedChangeLog log)
+    {
+        var changes = log.Changes.ToCheckpoint();
+        var found = await session.ReadAsync(
+            "SELECT log_epoch IS NOT NULL FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 FOR NO KEY UPDATE",
+            row => row.Boolean(0), log.Shard.Value, log.Epoch.Value, changes.Number).ConfigureAwait(false);
+        // The log is already gone if an earlier attempt with an unknown outcome has committed.
+        if (found is [true]) CompactAlone(session, changes);
+        return found.Count > 0;
     }
 
     /// <summary>Appends the checkpoints that are planned for the log, and compacts the logs of the others. All have passed their fences.</summary>
-    public static async ValueTask WriteAsync(StoreSession session, IReadOnlyList<PlannedWrite> writes)
+    /// <param name="stored">The logs that the commit has read, because this process has no copy of them.</param>
+    public static void Write(StoreSession session, IReadOnlyList<PlannedWrite> writes, Dictionary<ShardId, Func<ShardChanges>> stored)
     {
-        List<ShardChanges> compacted = [];
-        foreach (var (checkpoint, log, isAppended) in writes)
-            if (!isAppended) compacted.Add(log?.Changes ?? await ReadAsync(session, checkpoint.Shard).ConfigureAwait(false));
+        var compacted = writes.Where(write => !write.IsAppended).Select(write => write.Log?.Changes ?? stored[write.Checkpoint.Shard]());
         Compact(session, [.. compacted.Where(changes => changes.Count > 0).Select(changes => changes.ToCheckpoint())]);
 
         var insert = session.Each("INSERT INTO change_log (shard, checkpoint, changes) VALUES ($1, $2, $3)");
@@ -49,11 +74,13 @@ internal static class ChangeLogRows
     {
         session.Lock("SELECT 1 FROM shard ORDER BY shard FOR UPDATE");
         foreach (var shard in await session.ReadAsync("SELECT shard FROM shard WHERE log_epoch IS NOT NULL", row => row.Shard(0)).ConfigureAwait(false))
-        {
-            var changes = (await ReadAsync(session, shard).ConfigureAwait(false)).ToCheckpoint();
-            Compact(session, [changes]);
-            session.Add("UPDATE shard SET state = $2, log_epoch = NULL WHERE shard = $1", shard.Value, changes.ShardState);
-        }
+            CompactAlone(session, (await ReadAsync(session, shard).ConfigureAwait(false)).ToCheckpoint());
+    }
+
+    private static void CompactAlone(StoreSession session, ShardCheckpoint changes)
+    {
+        Compact(session, [changes]);
+        session.Add("UPDATE shard SET state = $2, log_epoch = NULL WHERE shard = $1", changes.Shard.Value, changes.ShardState);
     }
 
     private static void Compact(StoreSession session, IReadOnlyList<ShardCheckpoint> changes)

@@ -7,7 +7,17 @@ namespace Analytics.Actors.Storage;
 partial class CheckpointStore
 {
     public ValueTask<IReadOnlyList<NodeRow>> RegisterAsync(NodeEntry entry, CancellationToken cancellation) =>
-        WriteClusterAsync(session => NodeQueries.RegisterAsync(session, entry), cancellation);
+        WriteClusterAsync(
+            async session =>
+            {
+                var earlierNodes = ChangeLogs is null ? null : MembershipQueries.QueryNodesWithoutChangeLog(session);
+                var nodes = await NodeQueries.RegisterAsync(session, entry).ConfigureAwait(false);
+                if (ChangeLogs is null) return nodes;
+                ChangeLogs.HasEarlierNodes = earlierNodes!.Count > 0;
+                StartBackgroundCompaction(ChangeLogs);
+                return nodes;
+            },
+            cancellation);
 
     public ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation) =>
         QueryAsync(NodeQueries.ReadAsync, cancellation);

@@ -44,15 +44,21 @@ internal abstract partial class CheckpointStore
             && await ReadAsync(session => ReadAsOwnerAsync(session, log), cancellation).ConfigureAwait(false) is { } entities) return entities;
         return await ReadAsync(ReadStoredLogAsync, cancellation, isSnapshot: true).ConfigureAwait(false);
 
-        // The changes are copied before the table is read. A compaction in between writes nothing older than that copy, so no change is missed.
+        // The table alone always holds the state of one checkpoint. A copy of the changes fits the table only if nobody has written it in between.
         async ValueTask<IReadOnlyList<EntityState>?> ReadAsOwnerAsync(StoreSession session, OwnedChangeLog owned)
         {
-            var (changed, number) = owned.Read(kind, keys);
-            var rows = session.Query(
-                "SELECT epoch, checkpoint FROM shard WHERE shard = $1", row => (Epoch: new Epoch(row.Integer(0)), Number: row.Integer(1)), shard.Value);
+            var (changed, number, tableVersion) = owned.Read(kind, keys);
+            var hasChanges = changed.Count > 0;
+            // Without changes, the check shares the round trip of the entities.
+            var rows = hasChanges ? null : QueryShard(session);
             var found = await query(session, changed).ConfigureAwait(false);
-            return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) ? found : null;
+            rows ??= QueryShard(session);
+            await session.SendAsync().ConfigureAwait(false);
+            return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) && (!hasChanges || owned.AreTablesUnchanged(tableVersion)) ? found : null;
         }
+
+        List<(Epoch Epoch, long Number)> QueryShard(StoreSession session) => session.Query(
+            "SELECT epoch, checkpoint FROM shard WHERE shard = $1", row => (new Epoch(row.Integer(0)), row.Integer(1)), shard.Value);
 
         async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session) =>
             await query(session, (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys)).ConfigureAwait(false);

@@ -125,7 +125,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     private async Task<CheckpointOutcome[]> WriteCheckpointsAsync(IReadOnlyList<ShardCheckpoint> checkpoints)
     {
-        var writes = ChangeLogs?.Plan(checkpoints) ?? [.. checkpoints.Select(checkpoint => new PlannedWrite(checkpoint, Log: null, IsAppended: false))];
+        var writes = ChangeLogs is null
+            ? [.. checkpoints.Select(checkpoint => new PlannedWrite(checkpoint, Log: null, IsAppended: false))]
+            : await PlanAsync(ChangeLogs, checkpoints).ConfigureAwait(false);
         CheckpointOutcome[] outcomes;
         try
         {
@@ -146,10 +148,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedInOrder)
     {
         if (ChangeLogs is null) return await ShardReader.ReadAsync(session, shard, epoch, releasedInOrder).ConfigureAwait(false);
-        var (rows, earlierNodes) = (ChangeLogRows.Query(session, shard), MembershipQueries.QueryNodesWithoutChangeLog(session));
+        var (decode, earlierNodes) = (ChangeLogRows.Query(session, shard), MembershipQueries.QueryNodesWithoutChangeLog(session));
         var stored = await ShardReader.ReadAsync(session, shard, epoch, releasedInOrder).ConfigureAwait(false);
-        ChangeLogFormat.RequireComplete(shard, rows, stored.CheckpointNumber);
-        var changes = ChangeLogFormat.Read(shard, rows);
+        var changes = decode();
         var recovered = changes.ApplyTo(stored);
         ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;
         ChangeLogs.TakenOver(recovered, changes);

@@ -14,13 +14,17 @@ internal static class CheckpointWriter
     /// <param name="logs">Null if the store uses no change logs.</param>
     public static async ValueTask<CheckpointOutcome[]> WriteAsync(StoreSession session, PlannedWrite[] writes, OwnedChangeLogs? logs)
     {
+        LockShards(session, writes);
+        // These logs are read before the fence changes the shard rows that they are checked against.
+        var storedLogs = writes.Where(write => logs is not null && write.Log is null)
+            .ToDictionary(write => write.Checkpoint.Shard, write => ChangeLogRows.Query(session, write.Checkpoint.Shard));
         var outcomes = await PassFencesAsync(session, writes).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.CheckpointAfterFence);
         var passedWrites = writes.Where((_, index) => outcomes[index] == CheckpointOutcome.Committed).ToList();
         var passed = passedWrites.ConvertAll(write => write.Checkpoint);
         try
         {
-            if (logs is not null) await ChangeLogRows.WriteAsync(session, passedWrites).ConfigureAwait(false);
+            if (logs is not null) ChangeLogRows.Write(session, passedWrites, storedLogs);
             List<ShardCheckpoint> direct = [.. passedWrites.Where(write => !write.IsAppended).Select(write => write.Checkpoint)];
             if (direct.Count > 0) WriteState(session, direct);
             if (passed.Count > 0) WritePositionsAndDeadLetters(session, passed);
@@ -84,11 +88,15 @@ internal static class CheckpointWriter
     /// deadlock. Under READ COMMITTED, the update then sees everything that was committed before the lock. The lock blocks every takeover of these
     /// shards until the transaction ends, and all other rows of a shard are written only under it.
     /// </summary>
+    private static void LockShards(StoreSession session, PlannedWrite[] writes)
+    {
+        var shards = string.Join(", ", writes.Select(write => write.Checkpoint.Shard.Value));
+        session.Lock($"SELECT 1 FROM shard WHERE shard IN ({shards}) ORDER BY shard FOR NO KEY UPDATE");
+    }
+
     private static async ValueTask<CheckpointOutcome[]> PassFencesAsync(StoreSession session, PlannedWrite[] writes)
     {
         var checkpoints = Array.ConvertAll(writes, write => write.Checkpoint);
-        var shards = string.Join(", ", checkpoints.Select(checkpoint => checkpoint.Shard.Value));
-        session.Lock($"SELECT 1 FROM shard WHERE shard IN ({shards}) ORDER BY shard FOR NO KEY UPDATE");
         List<ShardId> passed = [];
         var fence = session.QueryEach(
             """

@@ -8,6 +8,9 @@ internal static class MembershipQueries
     /// <summary>Of two nodes that find nobody at the same time the second one waits here for what the first one has decided.</summary>
     private const string Lock = "SELECT 1 FROM cluster_founder FOR UPDATE";
 
+    // After a database outage, the heartbeats of all nodes are old. A node of an earlier release must still count as running then.
+    private const long EarlierNodeGraceMs = 60 * 60 * 1000;
+
     public static async ValueTask<string> FoundAsync(StoreSession session, string founder, string cluster)
     {
         session.Lock(Lock);
@@ -51,9 +54,10 @@ internal static class MembershipQueries
 
     /// <summary>Queues a query for the running nodes whose release cannot read a change log.</summary>
     public static List<string> QueryNodesWithoutChangeLog(StoreSession session) =>
-        session.Query($"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.ChangeLog} AND {Alive(session)}", row => row.Text(0));
+        session.Query(
+            $"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.ChangeLog} AND {Alive(session, EarlierNodeGraceMs)}", row => row.Text(0));
 
     /// <summary>The condition of a node that has been heard of lately, and has neither ended nor been declared down.</summary>
-    private static string Alive(StoreSession session) =>
-        $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {NodeRow.VanishedAfterMs}";
+    private static string Alive(StoreSession session, long silentMs = NodeRow.VanishedAfterMs) =>
+        $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {silentMs}";
 }

@@ -85,9 +85,16 @@ internal static class ChangeLogFormat
         }
     }
 
-    /// <summary>Throws unless the log is empty or ends with the shard's last checkpoint.</summary>
-    public static void RequireComplete(ShardId shard, IReadOnlyList<ChangeLogRow> rows, long lastNumber)
+    /// <summary>Throws unless the rows end with the shard's last checkpoint, or are absent because the shard has no log.</summary>
+    public static void RequireComplete(ShardId shard, IReadOnlyList<ChangeLogRow> rows, bool hasLog, long lastNumber)
     {
+        if (rows.Count == 0 && hasLog)
+        {
+            throw new InvalidDataException(
+                $"Checkpoint {lastNumber} of shard {shard} is missing from the table change_log. Restore the store from a backup that includes this table.");
+        }
+
+        if (rows.Count > 0 && !hasLog) throw Damaged(shard, rows, "the shard has no log", null);
         if (rows.Count > 0 && rows[^1].Number != lastNumber) throw Damaged(shard, rows, $"the shard's last checkpoint is {lastNumber}", null);
     }
 

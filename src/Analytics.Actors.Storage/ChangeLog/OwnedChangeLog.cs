@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
@@ -17,18 +18,36 @@ internal sealed class OwnedChangeLog : IDisposable
     private readonly Dictionary<TopicPartition, long> lastSequences = [];
     private ShardChanges changes;
     private ChangeLogEncoder? encoder;
-    private long number;
+    private TaskCompletionSource? compaction;
+    private long number, startedAt = Stopwatch.GetTimestamp();
     private bool isClaimed, isDisposed;
+
+    // Increases when a write to the tables begins and when it ends, so it is odd during such a write.
+    private long tableVersion;
 
     /// <param name="recovered">The shard's state, including <paramref name="stored"/>.</param>
     /// <param name="stored">The log that the previous owner left.</param>
     public OwnedChangeLog(RecoveredShard recovered, ShardChanges stored)
     {
-        (Epoch, number, changes) = (recovered.Epoch, recovered.CheckpointNumber, stored);
+        (Shard, Epoch, number, changes) = (recovered.Shard, recovered.Epoch, recovered.CheckpointNumber, stored);
         NoteSequences(recovered.Outbox);
     }
 
+    public ShardId Shard { get; }
+
     public Epoch Epoch { get; }
+
+    /// <summary>Completes when the compaction in progress has ended, with any outcome. Null if there is none.</summary>
+    public Task? Compaction => compaction?.Task;
+
+    /// <summary>True if the log must be compacted before the next commit, or is being compacted.</summary>
+    public bool BlocksCommit
+    {
+        get
+        {
+            lock (gate) return compaction is not null || (!isClaimed && !isDisposed && encoder is null && changes.Count > 0);
+        }
+    }
 
     /// <summary>The committed changes. Only the commit that has claimed the log may use this property.</summary>
     public ShardChanges Changes => changes;
@@ -57,7 +76,43 @@ internal sealed class OwnedChangeLog : IDisposable
     }
 
     /// <summary>Creates the encoder of an empty log.</summary>
-    public void Start() => encoder = new ChangeLogEncoder();
+    public void Start() => (encoder, startedAt) = (new ChangeLogEncoder(), Stopwatch.GetTimestamp());
+
+    /// <summary>Returns true if the log has rows and was started at least this long ago.</summary>
+    public bool IsOlderThan(TimeSpan age)
+    {
+        lock (gate) return changes.Count > 0 && Stopwatch.GetElapsedTime(startedAt) >= age;
+    }
+
+    /// <summary>Tells readers that the claiming commit writes to the tables.</summary>
+    public void BeginTableWrite()
+    {
+        lock (gate) tableVersion++;
+    }
+
+    /// <summary>Claims a log that has rows for a compaction without a checkpoint.</summary>
+    public bool TryClaimCompaction()
+    {
+        lock (gate)
+        {
+            if (isClaimed || isDisposed || changes.Count == 0) return false;
+            (isClaimed, compaction) = (true, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            tableVersion++;
+            return true;
+        }
+    }
+
+    /// <summary>Ends the claim of a compaction. A failed one may still have committed, so the log is never continued afterwards.</summary>
+    public void EndCompaction(bool isCompacted)
+    {
+        lock (gate)
+        {
+            if (isCompacted) changes = new ShardChanges();
+            EndClaim(keepsEncoder: false);
+            compaction!.SetResult();
+            compaction = null;
+        }
+    }
 
     /// <summary>Ends the claim of a checkpoint that has committed.</summary>
     /// <param name="isAppended">False if the commit has compacted the log and has written the checkpoint to the tables.</param>
@@ -86,10 +141,16 @@ internal sealed class OwnedChangeLog : IDisposable
         lock (gate) EndClaim(keepsEncoder: false);
     }
 
-    /// <summary>Returns the changed entities as of the last commit, and the number of that commit.</summary>
-    public (List<EntityState> Entities, long Number) Read(EntityKind kind, IReadOnlyList<string>? keys)
+    /// <summary>Returns the changed entities as of the last commit, the number of that commit, and the version of the tables.</summary>
+    public (List<EntityState> Entities, long Number, long TableVersion) Read(EntityKind kind, IReadOnlyList<string>? keys)
     {
-        lock (gate) return (changes.Entities(kind, keys), number);
+        lock (gate) return (changes.Entities(kind, keys), number, tableVersion);
+    }
+
+    /// <summary>Returns true if this process has not written to the tables during or after the <see cref="Read"/> that returned this version.</summary>
+    public bool AreTablesUnchanged(long version)
+    {
+        lock (gate) return version == tableVersion && long.IsEvenInteger(version);
     }
 
     /// <summary>Returns true if a shard row with these values shows that nobody else has written the shard since checkpoint <paramref name="since"/>.</summary>
@@ -114,6 +175,7 @@ internal sealed class OwnedChangeLog : IDisposable
     private void EndClaim(bool keepsEncoder)
     {
         isClaimed = false;
+        tableVersion += tableVersion & 1;
         if (keepsEncoder && !isDisposed) return;
         encoder?.Dispose();
         encoder = null;

@@ -35,23 +35,24 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     }
 
     /// <summary>Claims the logs of a group, and plans its writes. The caller must end the claims with <see cref="Finish"/> or <see cref="Fail"/>.</summary>
-    public PlannedWrite[] Plan(IReadOnlyList<ShardCheckpoint> checkpoints)
+    /// <param name="blocking">If the result is null, the log whose compaction must end first.</param>
+    public PlannedWrite[]? TryPlan(IReadOnlyList<ShardCheckpoint> checkpoints, out OwnedChangeLog? blocking)
     {
-        var writes = new PlannedWrite[checkpoints.Count];
-        var isCompacting = false;
-        for (var index = 0; index < writes.Length; index++)
+        lock (gate)
         {
-            var checkpoint = checkpoints[index];
-            var log = Find(checkpoint.Shard) is { } found && found.TryClaim(checkpoint) ? found : null;
-            // Results wait for the whole group. Only one of its logs is therefore compacted, and the others may grow to twice their limit.
-            var isAppended = log is not null && MayAppend(log, checkpoint, isCompacting ? 2 : 1);
-            if (isAppended && log!.Encoder is null) log.Start();
-            isCompacting |= !isAppended && log?.Changes.Count > 0;
-            writes[index] = new PlannedWrite(checkpoint, log, isAppended);
+            blocking = checkpoints.Select(checkpoint => Find(checkpoint.Shard)).FirstOrDefault(log => log is { BlocksCommit: true });
+            return blocking is null ? Plan(checkpoints) : null;
         }
-
-        return writes;
     }
+
+    /// <summary>Claims a log for a compaction, never between the check and the claims of <see cref="TryPlan"/>.</summary>
+    public bool TryClaimCompaction(OwnedChangeLog log)
+    {
+        lock (gate) return log.TryClaimCompaction();
+    }
+
+    /// <summary>Returns the logs that must be compacted even if their shards take no checkpoint.</summary>
+    public List<OwnedChangeLog> Overdue() => [.. logs.Values.Where(log => log.IsOlderThan(HasEarlierNodes ? TimeSpan.Zero : limits.Age))];
 
     /// <summary>Ends the claims of a group whose transaction has ended with these outcomes.</summary>
     public void Finish(PlannedWrite[] writes, IReadOnlyList<CheckpointOutcome> outcomes)
@@ -62,7 +63,7 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
             var isCommitted = outcomes[index] == CheckpointOutcome.Committed;
             if (isCommitted) log.Committed(checkpoint, isAppended);
             else log.RolledBack();
-            if (outcomes[index] == CheckpointOutcome.Fenced || (isCommitted && checkpoint.Release)) Forget(checkpoint.Shard, log);
+            if (outcomes[index] == CheckpointOutcome.Fenced || (isCommitted && checkpoint.Release)) Forget(log);
         }
     }
 
@@ -70,17 +71,24 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     /// <param name="isRolledBack">False if the transaction may have committed. Only the database then knows the content of the logs.</param>
     public void Fail(PlannedWrite[] writes, bool isRolledBack)
     {
-        foreach (var (checkpoint, log, _) in writes)
+        foreach (var (_, log, _) in writes)
         {
             if (log is null) continue;
-            if (!isRolledBack) Forget(checkpoint.Shard, log);
+            if (!isRolledBack) Forget(log);
             log.RolledBack();
         }
     }
 
+    /// <summary>Drops the copy of a log that this process no longer owns or knows.</summary>
+    public void Forget(OwnedChangeLog log)
+    {
+        logs.TryRemove(KeyValuePair.Create(log.Shard, log));
+        log.Dispose();
+    }
+
     public void Dispose()
     {
-        foreach (var (shard, log) in logs) Forget(shard, log);
+        foreach (var log in logs.Values) Forget(log);
     }
 
     private bool MayAppend(OwnedChangeLog log, ShardCheckpoint checkpoint, int factor)
@@ -95,10 +103,23 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
         return hasRoom && log.Accepts(checkpoint);
     }
 
-    private void Forget(ShardId shard, OwnedChangeLog log)
+    private PlannedWrite[] Plan(IReadOnlyList<ShardCheckpoint> checkpoints)
     {
-        logs.TryRemove(KeyValuePair.Create(shard, log));
-        log.Dispose();
+        var writes = new PlannedWrite[checkpoints.Count];
+        var isCompacting = false;
+        for (var index = 0; index < writes.Length; index++)
+        {
+            var checkpoint = checkpoints[index];
+            var log = Find(checkpoint.Shard) is { } found && found.TryClaim(checkpoint) ? found : null;
+            // Results wait for the whole group. Only one of its logs is therefore compacted, and the others may grow to twice their limit.
+            var isAppended = log is not null && MayAppend(log, checkpoint, isCompacting ? 2 : 1);
+            if (!isAppended) log?.BeginTableWrite();
+            else if (log!.Encoder is null) log.Start();
+            isCompacting |= !isAppended && log?.Changes.Count > 0;
+            writes[index] = new PlannedWrite(checkpoint, log, isAppended);
+        }
+
+        return writes;
     }
 }
 
@@ -110,6 +131,9 @@ internal readonly record struct PlannedWrite(ShardCheckpoint Checkpoint, OwnedCh
 /// <summary>The limits at which the change log of a shard is compacted.</summary>
 internal sealed record ChangeLogLimits
 {
+    /// <summary>The time for which deleted data may stay in the log and in the tables. Each heartbeat of the node checks it.</summary>
+    public TimeSpan Age { get; init; } = TimeSpan.FromMinutes(1);
+
     /// <summary>The number of rows that a takeover reads.</summary>
     public int Checkpoints { get; init; } = 2_000;
 

@@ -70,20 +70,24 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Fact]
-    public async Task A_read_during_commits_and_compactions_never_misses_a_committed_change()
+    public async Task A_read_during_commits_and_compactions_sees_one_recent_checkpoint()
     {
         var store = await OpenAsync(new ChangeLogLimits { Checkpoints = 2 });
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
-        await store.CommitAsync([Station(epoch, 1)], default);
+        ShardCheckpoint Next(int number) => Empty(Zero, epoch, number) with { Entities = [new(EntityKind.Station, $"{number % 3}", [(byte)number])] };
+        await store.CommitAsync([Next(1)], default);
         var committed = 1;
         var writing = Task.Run(async () =>
         {
-            for (var number = 2; number < 200; Volatile.Write(ref committed, number++)) await store.CommitAsync([Station(epoch, number)], default);
+            for (var number = 2; number < 200; Volatile.Write(ref committed, number++)) await store.CommitAsync([Next(number)], default);
         });
         do
         {
             var least = Volatile.Read(ref committed);
-            ((int)(await store.ReadEntitiesAsync(Zero, EntityKind.Station, ["a"], default)).Single().State![0]).ShouldBeGreaterThanOrEqualTo(least);
+            // Each checkpoint writes one of three keys, so the state of one checkpoint has consecutive values.
+            var values = (await store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default)).Select(entity => (int)entity.State![0]).ToList();
+            values.Max().ShouldBeGreaterThanOrEqualTo(least);
+            (values.Max() - values.Min()).ShouldBe(values.Count - 1);
         }
         while (!writing.IsCompleted);
         await writing;
@@ -127,7 +131,7 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         var store = await OpenAsync();
         await store.RegisterAsync(Node("new"), default);
         await store.RegisterAsync(Node("old"), default);
-        await RunAsync("UPDATE cluster_node SET supported_schema = DEFAULT WHERE node = 'old' RETURNING 1");
+        await RunAsync("UPDATE cluster_node SET supported_schema = DEFAULT, seen_ms = seen_ms - 600000 WHERE node = 'old' RETURNING 1");
         var epoch = (await store.TakeOverAsync(Zero, "new", default)).Epoch;
         for (var number = 1; number <= 3; number++) await store.CommitAsync([Station(epoch, number)], default);
         (await CountAsync("change_log"), await CountAsync("entity")).ShouldBe((0, 1));
@@ -148,6 +152,39 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
         (await Should.ThrowAsync<StoreUnavailableException>(() => RunAsync(EarlierTakeover))).Message.ShouldContain("upgrade_this_node");
         await store.CommitAsync([Station((await store.TakeOverAsync(Zero, "new", default)).Epoch, 2) with { Release = true }], default);
         await RunAsync(EarlierTakeover);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_heartbeat_compacts_the_log_of_an_idle_shard_if_it_is_old_or_an_earlier_node_appears(bool isOld)
+    {
+        var store = await OpenAsync(new ChangeLogLimits { Age = isOld ? TimeSpan.Zero : TimeSpan.MaxValue });
+        await store.RegisterAsync(Node("other"), default);
+        var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
+        await store.CommitAsync([Order(Zero, epoch, 1)], default);
+        (await CountAsync("change_log")).ShouldBe(1);
+        if (!isOld) await RunAsync("UPDATE cluster_node SET supported_schema = DEFAULT RETURNING 1");
+        await store.RegisterAsync(Node("node"), default);
+        await store.BackgroundCompaction;
+        (await CountAsync("change_log"), await CountAsync("entity"), await CountAsync("outbox")).ShouldBe((0, 2, 1));
+        (await store.CommitAsync([Order(Zero, epoch, 2)], default)).ShouldBe([CheckpointOutcome.Committed]);
+        (await CountAsync("change_log")).ShouldBe(isOld ? 1 : 0);
+    }
+
+    [Fact]
+    public async Task The_retry_of_a_failed_commit_compacts_the_log_in_a_transaction_of_its_own()
+    {
+        var store = await OpenAsync();
+        var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
+        await store.CommitAsync([Order(Zero, epoch, 1)], default);
+        server.Execute($"ALTER TABLE {schema}.position ADD CONSTRAINT fault CHECK (next_offset < 3)");
+        for (var attempt = 0; attempt < 2; attempt++)
+            await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Order(Zero, epoch, 2)], default));
+        (await CountAsync("change_log"), await CountAsync("entity")).ShouldBe((0, 2));
+        server.Execute($"ALTER TABLE {schema}.position DROP CONSTRAINT fault");
+        await store.CommitAsync([Order(Zero, epoch, 2)], default);
+        (await store.TakeOverAsync(Zero, "node", default)).Outbox.Single().Sequence.ShouldBe(2);
     }
 
     [Fact]
@@ -173,15 +210,20 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task A_takeover_refuses_a_log_with_a_missing_row(int missing)
+    [InlineData("1")]
+    [InlineData("2")]
+    [InlineData("3")]
+    [InlineData("1, 2, 3")]
+    public async Task Every_reader_refuses_a_log_with_missing_rows(string missing)
     {
         var store = await OpenAsync();
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
         for (var number = 1; number <= 3; number++) await store.CommitAsync([Order(Zero, epoch, number)], default);
-        await RunAsync($"DELETE FROM change_log WHERE checkpoint = {missing} RETURNING 1");
+        await RunAsync($"WITH gone AS (DELETE FROM change_log WHERE checkpoint IN ({missing})) SELECT 1");
+        var other = await OpenAsync();
+        await Should.ThrowAsync<InvalidDataException>(async () => await other.ReadEntitiesAsync(Zero, EntityKind.Window, null, default));
+        await Should.ThrowAsync<InvalidDataException>(async () => await other.CommitAsync([Empty(Zero, epoch, 4)], default));
+        await Should.ThrowAsync<InvalidDataException>(async () => await other.RenewAsync(force: true, default));
         (await Should.ThrowAsync<InvalidDataException>(async () => await store.TakeOverAsync(Zero, "node", default))).Message.ShouldContain("of shard 0");
     }
 
