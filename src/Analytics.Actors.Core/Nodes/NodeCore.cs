@@ -316,7 +316,7 @@ internal sealed class NodeCore
             slot.Phase = ShardPhase.Releasing;
             slot.DueMs = nowMs + settings.ReleaseLimitMs;
             Enter(slot).Shard!.StopCalls();
-            sources.Ended(slot.Shard, effects);
+            sources.Ended(slot.Shard!, effects);
         }
     }
 
