@@ -29,7 +29,7 @@ internal sealed class FetchHub
     public FetchHub(FetchLimits limits)
     {
         // An executor gets the first chance to go on without a slow shard, before the hub goes on without the whole executor.
-        this.limits = limits with { WaitMs = 2 * limits.WaitMs };
+        this.limits = limits with { WaitMs = 2 * limits.WaitMs, ProgressBytes = 2 * limits.ProgressBytes };
         executors = new ExecutorReaders(fetches, this.limits);
         served = new ServedStreams(fetches, this.limits);
         subscribed = new SubscribedStreams(fetches, limits);
@@ -58,7 +58,7 @@ internal sealed class FetchHub
             case PartitionClosed closed: Close(closed.Partition); break;
             case PeersChanged changed:
                 subscribed.UsePeers(new RelayPeers(changed.Self, changed.Peers), nowMs, effects);
-                served.End(opening => subscribed.Peers.RelayOf(opening) is not null, pending);
+                served.UsePeers(subscribed.Peers, pending);
                 break;
             case PeerDisconnected lost:
                 subscribed.Disconnected(lost.Peer, nowMs, effects);

@@ -3,13 +3,13 @@ using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>One sequential fetch of a partition. It buffers the runs that a reader under backpressure still needs, and pauses when the buffer is full.</summary>
+/// <summary>One sequential fetch of a partition. It buffers the runs that readers under backpressure need, and pauses when the buffer is full.</summary>
 /// <remarks>Invariant: the buffered runs are consecutive and end at <see cref="Next"/>.</remarks>
 internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, List<RunReader> readers, FetchLimits limits)
 {
     private readonly Queue<RoutedRun> buffer = new();
+    private readonly FetchDelay delay = new(limits);
     private long bufferBytes;
-    private long? fullSinceMs, waitEndMs;
     private bool isOrdered, isPaused, isRepositioned;
 
     // The end of the runs that arrived ahead of Next, and since when no run has arrived at Next.
@@ -25,7 +25,9 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     public long Start => buffer.TryPeek(out var first) ? first.From : Next;
 
     /// <summary>When the fetch stops waiting for the readers that keep its buffer full, or for a missing run, in ms.</summary>
-    public long? DueMs => waitEndMs ?? idleSinceMs + limits.WaitMs;
+    public long? DueMs => delay.DueMs ?? idleSinceMs + limits.WaitMs;
+
+    private bool IsFull => bufferBytes > limits.BufferBytes;
 
     /// <summary>True if all buffered runs hold the events of these shards.</summary>
     public bool Covers(ShardSet shards) => buffer.All(run => run.Shards?.Includes(shards) ?? true);
@@ -48,7 +50,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         if (isNext && (buffer.Count > 0 || IsNeeded(run)))
         {
             buffer.Enqueue(run);
-            bufferBytes += run.Bytes;
+            bufferBytes += run.Weight;
         }
         else
         {
@@ -61,21 +63,21 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     {
         if (buffer.Count == 0) return false;
         var hasTaken = false;
-        foreach (var run in buffer) hasTaken |= Offer(run, hasBacklog, nowMs, effects);
+        if (IsAnyReadyForBuffer(hasBacklog))
+        {
+            foreach (var run in buffer) hasTaken |= Offer(run, hasBacklog, nowMs, effects);
+        }
+
         while (buffer.TryPeek(out var first) && !IsNeeded(first)) Drop();
         return hasTaken;
     }
 
     /// <summary>Leaves the slowest readers behind if they have kept the buffer full for too long.</summary>
     /// <param name="isAwaited">True if another reader is ready for the next run.</param>
-    public void LimitWait(bool isAwaited, bool hasBacklog, long nowMs)
+    /// <param name="lag">The number of offsets between this fetch and the log end.</param>
+    public void LimitWait(bool isAwaited, long lag, long nowMs)
     {
-        waitEndMs = null;
-        fullSinceMs = bufferBytes > limits.BufferBytes ? Math.Min(fullSinceMs ?? nowMs, nowMs) : null;
-        if (fullSinceMs is not { } sinceMs || !isAwaited) return;
-        // In a backlog, a second fetch would take the processor from readers that are making progress.
-        waitEndMs = Math.Max(sinceMs + limits.WaitMs, hasBacklog ? PatienceEndMs(nowMs) : long.MinValue);
-        if (nowMs < waitEndMs) return;
+        if (!delay.Update(IsFull && isAwaited, nowMs) || delay.TryExtend(PatienceEndMs(nowMs), lag, nowMs)) return;
         var from = Start;
         while (bufferBytes > limits.BufferBytes / 2) Drop();
         foreach (var reader in readers)
@@ -83,14 +85,14 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
             if (reader.PositionIn(opening) is { } position && position >= from && position < Start) reader.Pace.LeftBehind(nowMs);
         }
 
-        (fullSinceMs, waitEndMs) = (null, null);
+        delay.Reset();
     }
 
     /// <summary>Emits the effect that starts, moves, pauses or resumes the fetch, if one is needed.</summary>
     public void Order(bool isAwaited, long nowMs, List<NodeEffect> effects)
     {
         if (!IsStarted) return;
-        var isWanted = isAwaited && fullSinceMs is null;
+        var isWanted = isAwaited && !IsFull;
         // If the skipped runs had overtaken a late one, they will not come again by themselves.
         idleSinceMs = isWanted && skippedTo > Next ? Math.Min(idleSinceMs ?? nowMs, nowMs) : null;
         if (isWanted && (isRepositioned || !isOrdered || nowMs >= idleSinceMs + limits.WaitMs))
@@ -127,6 +129,17 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         return hasTaken;
     }
 
+    // The buffer can hold thousands of small runs.
+    private bool IsAnyReadyForBuffer(bool hasBacklog)
+    {
+        foreach (var reader in readers)
+        {
+            if (reader.PositionIn(opening) is { } position && position >= Start && position < Next && reader.IsReady(opening, hasBacklog)) return true;
+        }
+
+        return false;
+    }
+
     private bool Needs(RunReader reader, RoutedRun run) =>
         reader.PositionIn(opening) is { } position && position >= run.From && position < run.To && reader.Accepts(run);
 
@@ -154,13 +167,13 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     private void Clear()
     {
         while (buffer.Count > 0) Drop();
-        (fullSinceMs, waitEndMs) = (null, null);
+        delay.Reset();
     }
 
     private void Drop()
     {
         var run = buffer.Dequeue();
-        bufferBytes -= run.Bytes;
+        bufferBytes -= run.Weight;
         run.Release();
     }
 }

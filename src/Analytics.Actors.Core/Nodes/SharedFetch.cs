@@ -74,9 +74,10 @@ internal sealed class SharedFetch
     /// <summary>Fetches the buffered runs again if one of them was streamed without the events of these shards. Returns true in that case.</summary>
     public bool RefetchUncovered(ShardSet shards)
     {
-        if (front.Covers(shards)) return false;
-        front.Seek(front.Start);
-        return true;
+        var (isFrontCovered, isBehindCovered) = (front.Covers(shards), behind.Covers(shards));
+        if (!isFrontCovered) front.Seek(front.Start);
+        if (!isBehindCovered) behind.Seek(behind.Start);
+        return !(isFrontCovered && isBehindCovered);
     }
 
     /// <summary>Offers buffered runs to the readers that have become ready, and emits the fetch orders. Returns true if a reader took a run.</summary>
@@ -84,11 +85,11 @@ internal sealed class SharedFetch
     {
         var hasTaken = behind.Drain(HasBacklog(behind), nowMs, effects) | front.Drain(HasBacklog(front), nowMs, effects);
         var isAwaited = PositionFront(nowMs);
-        front.LimitWait(isAwaited, HasBacklog(front), nowMs);
+        front.LimitWait(isAwaited, logEnd - front.Next, nowMs);
         front.Order(isAwaited, nowMs, effects);
 
         isAwaited = turns.Settle(front.Start, HasBacklog(behind), nowMs);
-        behind.LimitWait(isAwaited, HasBacklog(behind), nowMs);
+        behind.LimitWait(isAwaited, logEnd - behind.Next, nowMs);
         if (turns.HasLaggards) behind.Order(isAwaited, nowMs, effects);
         else behind.Stop(effects);
         return hasTaken;

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Core.Relay;
 
@@ -61,6 +60,8 @@ internal sealed class FrontSource(SharedFetch fetch)
 /// <summary>A subscription of this node at a relay.</summary>
 internal sealed class Subscription(long id, string relay, long from, long requestedMs)
 {
+    private (long Ms, long Lag, bool HasGrown)? sample;
+
     public long Id => id;
     public string Relay => relay;
     public long RequestedMs => requestedMs;
@@ -74,4 +75,23 @@ internal sealed class Subscription(long id, string relay, long from, long reques
 
     /// <summary>Since when this node has been waiting for records that the log is known to have, in ms.</summary>
     public long? StalledMs { get; set; }
+
+    /// <summary>Returns true if the relay's backlog has grown in two consecutive periods of <see cref="FetchLimits.StallMs"/>.</summary>
+    /// <param name="lag">The relay's lag. Null if this node is not waiting for records.</param>
+    public bool IsLosingGround(long? lag, FetchLimits limits, long nowMs)
+    {
+        if (!(lag > limits.BacklogOffsets))
+        {
+            sample = null;
+            return false;
+        }
+
+        var last = sample ??= (nowMs, lag.Value, false);
+        if (Math.Abs(nowMs - last.Ms) < limits.StallMs) return false;
+        sample = (nowMs, lag.Value, lag > last.Lag);
+        return last.HasGrown && lag > last.Lag;
+    }
+
+    /// <summary>Discards the observed lag, because this node's own backpressure has slowed the relay down.</summary>
+    public void ForgetTrend() => sample = null;
 }

@@ -23,6 +23,6 @@ internal enum FallbackReason
     /// <summary>A run is missing from the stream, or does not fit the subscription.</summary>
     Gap,
 
-    /// <summary>The log has new records, but the relay's fetch does not advance.</summary>
+    /// <summary>The log has new records, but the relay's fetch does not advance, or its backlog keeps growing.</summary>
     Stalled,
 }

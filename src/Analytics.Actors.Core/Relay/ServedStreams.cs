@@ -11,11 +11,15 @@ internal sealed class ServedStreams(FetchSchedule fetches, FetchLimits limits)
 {
     private readonly SortedList<string, Subscriber> subscribers = new(StringComparer.Ordinal);
 
+    // A slow node's penalty must outlast its subscriptions.
+    private readonly Dictionary<string, ReaderPace> paces = new(StringComparer.Ordinal);
+
     public bool IsEmpty => subscribers.Count == 0;
 
     public void Subscribe(string peer, Subscribe request, RelayPeers peers, long nowMs, List<NodeEffect> effects)
     {
-        if (!subscribers.TryGetValue(peer, out var subscriber)) subscribers.Add(peer, subscriber = new Subscriber(peer, limits));
+        if (!paces.TryGetValue(peer, out var pace)) paces.Add(peer, pace = new ReaderPace(limits));
+        if (!subscribers.TryGetValue(peer, out var subscriber)) subscribers.Add(peer, subscriber = new Subscriber(peer, pace, limits));
         var replaced = subscriber.Streams.GetValueOrDefault(request.Partition);
         if (replaced?.Id >= request.Id || subscriber.ById.ContainsKey(request.Id)) return;
         (subscriber.HeardMs, subscriber.Shards) = (nowMs, request.Shards);
@@ -67,6 +71,13 @@ internal sealed class ServedStreams(FetchSchedule fetches, FetchLimits limits)
         }
     }
 
+    /// <summary>Ends the subscriptions to the partitions that are now assigned to other nodes.</summary>
+    public void UsePeers(RelayPeers peers, List<NodeEffect> effects)
+    {
+        End(opening => peers.RelayOf(opening) is not null, effects);
+        foreach (var gone in paces.Keys.Except(peers.Names).ToList()) paces.Remove(gone);
+    }
+
     /// <summary>Ends the subscriptions to the matching partitions.</summary>
     public void End(Func<SourceOpening, bool> matches, List<NodeEffect> effects)
     {
@@ -114,10 +125,10 @@ internal sealed class ServedStreams(FetchSchedule fetches, FetchLimits limits)
     }
 
     /// <summary>A node that subscribes to partitions of this node.</summary>
-    private sealed class Subscriber(string name, FetchLimits limits)
+    private sealed class Subscriber(string name, ReaderPace pace, FetchLimits limits)
     {
         public string Name => name;
-        public ReaderPace Pace { get; } = new(limits);
+        public ReaderPace Pace => pace;
         public SortedList<TopicPartition, Stream> Streams { get; } = [];
         public Dictionary<long, Stream> ById { get; } = [];
         public ShardSet Shards { get; set; } = ShardSet.Empty;
@@ -144,7 +155,8 @@ internal sealed class ServedStreams(FetchSchedule fetches, FetchLimits limits)
 
         public override long? PositionIn(SourceOpening opening) => Next;
 
-        public override bool IsReady(SourceOpening opening, bool hasBacklog) => !IsPaused && (hasBacklog ? subscriber.Room.ForBacklog : subscriber.Room.ForFresh);
+        public override bool IsReady(SourceOpening opening, bool hasBacklog) =>
+            !IsPaused && (hasBacklog ? subscriber.Room.ForBacklog : subscriber.Room.ForFresh);
 
         // The buffer may still hold runs that this node received as a subscriber, before it became the relay.
         public override bool Accepts(RoutedRun run) => run.Shards is null;

@@ -23,7 +23,8 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
     public RelayPeers Peers { get; private set; } = RelayPeers.None;
 
     /// <summary>The partitions that a relay currently streams to this node.</summary>
-    public IEnumerable<TopicPartition> Streamed => sources.Values.Where(source => source.Subscription is { IsAccepted: true }).Select(source => source.Partition);
+    public IEnumerable<TopicPartition> Streamed =>
+        sources.Values.Where(source => source.Subscription is { IsAccepted: true }).Select(source => source.Partition);
 
     /// <summary>Returns the log end offset of a partition that has a subscription; otherwise null.</summary>
     public long? EndOf(TopicPartition partition) =>
@@ -44,6 +45,7 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
         var source = sources[partition];
         source.SetPaused(isPaused, effects);
         if (source.Subscription is not { } subscription) return;
+        subscription.ForgetTrend();
         long[] changed = [subscription.Id];
         SendDemand(relays[subscription.Relay], isPaused ? [] : changed, isPaused ? changed : [], isComplete: false, effects);
     }
@@ -85,6 +87,7 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
     public void SetCongested(bool congested, List<NodeEffect> effects)
     {
         isCongested = congested;
+        foreach (var source in sources.Values) source.Subscription?.ForgetTrend();
         foreach (var relay in relays.Values) AcknowledgeIfDue(relay, effects);
     }
 
@@ -203,7 +206,8 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
         if (Math.Abs(nowMs - relays[subscription.Relay].HeardMs) >= limits.SilenceMs) return FallbackReason.Silent;
         var isWaiting = !source.IsPaused && !isCongested && source.LogEnd > subscription.ReceivedTo;
         subscription.StalledMs = isWaiting ? Math.Min(subscription.StalledMs ?? nowMs, nowMs) : null;
-        return nowMs - subscription.StalledMs >= limits.StallMs ? FallbackReason.Stalled : null;
+        var isLosingGround = subscription.IsLosingGround(isWaiting ? source.LogEnd - subscription.FetchedTo : null, limits, nowMs);
+        return isLosingGround || nowMs - subscription.StalledMs >= limits.StallMs ? FallbackReason.Stalled : null;
     }
 
     private FrontSource? Find(string peer, long id, long nowMs)
@@ -242,7 +246,10 @@ internal sealed class SubscribedStreams(FetchSchedule fetches, FetchLimits limit
         var subscription = source.Subscription!;
         Unsubscribe(source, notifies: reason is not (FallbackReason.Ended or FallbackReason.Disconnected), effects);
         var longestMs = BackoffFactorMax * limits.WaitMs;
-        source.BackoffMs = nowMs - subscription.RequestedMs > longestMs ? limits.WaitMs : Math.Clamp(2 * source.BackoffMs, limits.WaitMs, longestMs);
+        // A relay that is stalled or overloaded rarely recovers within a second.
+        source.BackoffMs = reason == FallbackReason.Stalled ? longestMs
+            : nowMs - subscription.RequestedMs > longestMs ? limits.WaitMs
+            : Math.Clamp(2 * source.BackoffMs, limits.WaitMs, longestMs);
         source.FailedMs = nowMs;
         source.StartFetching(effects);
         effects.Add(new StreamFellBack(source.Partition, subscription.Relay, reason));

@@ -1,8 +1,8 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Relay;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Configuration;
@@ -11,6 +11,7 @@ using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
+using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
@@ -207,11 +208,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             opener.Reopen, IsReportedHere, context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas,
             SourceConsumers.LanesFor(router.ExecutorCount));
 
-        void Received(TopicPartition partition, RoutedRun run)
+        void Received(StreamedRun streamed)
         {
+            var (partition, run) = (streamed.Partition, streamed.Run);
             traces.Trace(partition, run);
             if (run is { RecordCount: > 0, Last: { } last } && IsReportedHere(partition))
-                context.Observer.Fetched(partition, run.RecordCount, last.TimestampMs);
+                context.Observer.Fetched(new FetchedRange(partition, streamed.Fingerprint, run.To, run.RecordCount, last.TimestampMs));
         }
     }
 

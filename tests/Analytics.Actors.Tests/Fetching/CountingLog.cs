@@ -19,7 +19,7 @@ internal sealed class CountingLog
     /// <summary>Limits under which a few hundred records are a backlog, and five runs fill a buffer.</summary>
     public static readonly FetchLimits Limits = new()
     {
-        BufferBytes = 1_500, ProgressBytes = 3_000, NearOffsets = 50, BacklogOffsets = 100, InFlightBytes = 40_000,
+        BufferBytes = 6_000, ProgressBytes = 3_000, NearOffsets = 50, BacklogOffsets = 100, InFlightBytes = 40_000,
     };
 
     private static readonly ShardSettings Settings = new()

@@ -101,6 +101,20 @@ public sealed class FetchHubTests
     }
 
     [Fact]
+    public void A_subscriber_fetches_for_itself_when_its_relay_cannot_keep_up()
+    {
+        var cluster = Started(2, 100);
+        var (relay, subscriber) = (cluster.Nodes[0], cluster.Nodes[1]);
+        cluster.RunFor(25_000, () =>
+        {
+            cluster.Log.End += 3;
+            relay.Consumer.IsCutOff = cluster.NowMs % 100 != 0;
+        });
+        subscriber.Fallbacks.Distinct().ShouldBe([FallbackReason.Stalled]);
+        subscriber.Positions.Values.ShouldAllBe(position => position > cluster.Log.End - 50);
+    }
+
+    [Fact]
     public void A_paused_node_does_not_hold_up_the_other_nodes()
     {
         var cluster = Started(3, End);

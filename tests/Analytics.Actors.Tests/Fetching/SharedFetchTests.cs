@@ -96,6 +96,28 @@ public sealed class SharedFetchTests
     }
 
     [Fact]
+    public void A_reader_that_takes_a_run_now_and_then_is_left_behind()
+    {
+        var (fast, slow) = (Add(0), Add(0));
+        RunUntil(() => fast.Position == End, each: () => slow.Allowance = nowMs % 700 == 0 ? 1 : 0);
+        nowMs.ShouldBeLessThan(5 * End / CountingLog.RunLength * StepMs);
+    }
+
+    [Fact]
+    public void A_reader_that_cannot_keep_up_with_the_input_does_not_make_the_others_lag_for_good()
+    {
+        log.End = 1_000;
+        var (fast, slow) = (Add(0), Add(0));
+        RunUntil(() => nowMs > 2_000 && log.End - fast.Position < CountingLog.Limits.BacklogOffsets, each: () =>
+        {
+            log.End += 2;
+            slow.Allowance = nowMs % 100 == 0 ? 1 : 0;
+        });
+        nowMs.ShouldBeLessThan(60_000);
+        (log.End - slow.Position).ShouldBeGreaterThan(1_000);
+    }
+
+    [Fact]
     public void A_run_that_never_arrives_is_fetched_again()
     {
         var reader = Add(End - 200);

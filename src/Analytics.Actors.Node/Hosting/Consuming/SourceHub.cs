@@ -14,7 +14,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <param name="Received">Is called with each streamed run before any executor can read it, on the connection's thread.</param>
 /// <param name="FellBack">Is called when the node fetches a partition itself. It must not block.</param>
 internal sealed record StreamMonitor(
-    Func<IReadOnlyList<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>> EndsAsync, Action<TopicPartition, RoutedRun> Received,
+    Func<IReadOnlyList<TopicPartition>, Task<IReadOnlyDictionary<TopicPartition, long>>> EndsAsync, Action<StreamedRun> Received,
     Action<StreamFellBack> FellBack);
 
 /// <summary>
@@ -104,7 +104,7 @@ internal sealed class SourceHub : IRelayListener, IAsyncDisposable
     void IRelayListener.Received(string peer, RelayMessage message)
     {
         var streamed = message as StreamedRun;
-        if (streamed is not null) monitor.Received(streamed.Partition, streamed.Run);
+        if (streamed is not null) monitor.Received(streamed);
         if (!Handle(new PeerMessageArrived(peer, message))) streamed?.Run.Release();
         if (streamed is not null && !targets.HasRoom) WithholdAcknowledgements();
     }

@@ -25,6 +25,7 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// </summary>
 internal sealed class NodeObserver : IDisposable
 {
+    private readonly FetchedOffsets fetchedOffsets = new();
     private readonly ILogger logger;
     private readonly string node;
     private readonly TimeProvider time;
@@ -234,11 +235,11 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>One attempt has ended, or its time is up; on the pool's threads.</summary>
     public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome) => Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
 
-    public void Fetched(TopicPartition partition, IReadOnlyList<LogRecord> records) => Fetched(partition, records.Count, records[^1].TimestampMs);
-
-    public void Fetched(TopicPartition partition, int count, long lastTimestampMs)
+    public void Fetched(FetchedRange range)
     {
-        Sources.Fetched(partition, count, lastTimestampMs);
+        var (partition, count) = (range.Partition, fetchedOffsets.CountNew(range));
+        if (count == 0) return;
+        Sources.Fetched(partition, count, range.LastTimestampMs);
         LastHour.Fetched(time.GetUtcNow().ToUnixTimeMilliseconds(), count);
         Metrics.RecordsFetched(partition.Topic, count);
         logger.RecordsFetched(count, partition.Topic);
