@@ -194,6 +194,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     {
         var told = false;
         long? strandedAt = null;
+        var cluster = "";
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         system.Cluster.RegisterOnMemberUp(() => up.TrySetResult());
         while (!system.Terminated.IsCompleted && system.Cluster.SelfMember.Status is not MemberStatus.Up)
@@ -216,7 +217,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 }
 
                 var patience = JoinLimit;
-                var cluster = await registrar.Store.FoundAsync(registrar.Session, system.Address, stopping.Token).ConfigureAwait(false);
+                cluster = await registrar.Store.FoundAsync(registrar.Session, system.Address, stopping.Token).ConfigureAwait(false);
                 registrar.Member = registrar.Member with { Cluster = cluster == system.Address ? cluster : "" };
                 if (cluster == system.Address)
                 {
@@ -241,7 +242,6 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 }
 
                 await Task.WhenAny(up.Task, system.Terminated, Task.Delay(patience, time, stopping.Token)).ConfigureAwait(false);
-                if (system.Cluster.SelfMember.Status == MemberStatus.Up) registrar.Member = registrar.Member with { Cluster = cluster };
             }
             catch (StoreUnavailableException away)
             {
@@ -251,6 +251,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
             }
         }
 
+        // The member can come up at any moment of the loop. Without its cluster's name, it would take the others for a second cluster.
+        if (system.Cluster.SelfMember.Status == MemberStatus.Up) registrar.Member = registrar.Member with { Cluster = cluster };
         Problem = null;
         registrar.Wake();
         return null;
