@@ -92,7 +92,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
               analytics bench
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
-              analytics bench scale-out --cases unkeyed-1,unkeyed-4 --postgres postgres://bench@localhost/bench
+              analytics bench scale-out --cases unkeyed-1,unkeyed-4
               analytics bench mix scale --json --check > figures.json
             """);
         return command;
