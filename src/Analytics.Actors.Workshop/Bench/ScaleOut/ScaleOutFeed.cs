@@ -38,7 +38,8 @@ internal sealed class ScaleOutFeed
     }
 
     /// <summary>Produces records as fast as possible until the log has this many, or until the embedded broker cannot retain more unread records.</summary>
-    public async Task ProduceRoundAsync(long until, CancellationToken cancellation)
+    /// <param name="gate">Hides the records from the nodes, or is null.</param>
+    public async Task ProduceRoundAsync(long until, BacklogGate? gate, CancellationToken cancellation)
     {
         // The embedded broker returns one batch per partition and fetch, so it needs batches as large as a fetch. 16 KB is the default of Kafka's producer.
         using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "200"), ("batch.size", broker.IsEmbedded ? "200000" : "16384"));
@@ -48,7 +49,7 @@ internal sealed class ScaleOutFeed
         {
             var record = workload.At(Log.Records);
             var (partition, size) = (Log.Add(record), record.Key.Length + record.Value.Length);
-            await feed.SendAsync(partition, record, null, cancellation).ConfigureAwait(false);
+            if (gate?.TryClose(partition, record) != true) await feed.SendAsync(partition, record, null, cancellation).ConfigureAwait(false);
             Bytes += size;
             isFull = broker.IsEmbedded && (sizes[partition] = sizes.GetValueOrDefault(partition) + size) >= EmbeddedPartitionBytes;
         }

@@ -34,13 +34,13 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
         for (var round = 1; round <= WarmUpRounds; round++) await ProcessAsync(WarmUpRecordsOf(options) * round / WarmUpRounds).ConfigureAwait(false);
 
         var (records, bytes) = (feed.Log.Records, feed.Bytes);
-        if (measured.IsCatchUp)
-        {
-            await cluster.StopAsync(cancellation).ConfigureAwait(false);
-            await feed.ProduceRoundAsync(records + RecordsOf(options), cancellation).ConfigureAwait(false);
-        }
+        // The embedded broker has no transactions.
+        using var gate = measured.IsCatchUp || broker.IsEmbedded ? null : new BacklogGate(broker.Kafka, $"{broker.GroupPrefix}-gate");
+        if (measured.IsCatchUp) await cluster.StopAsync(cancellation).ConfigureAwait(false);
+        if (measured.IsCatchUp || gate is not null) await feed.ProduceRoundAsync(records + RecordsOf(options), gate, cancellation).ConfigureAwait(false);
 
         var before = await UsageAsync().ConfigureAwait(false);
+        gate?.Open();
         await (measured.IsCatchUp ? CatchUpAsync() : ProcessAsync(records + RecordsOf(options))).ConfigureAwait(false);
         var after = await UsageAsync().ConfigureAwait(false);
         await cluster.CheckAsync(feed.Log, cancellation).ConfigureAwait(false);
@@ -50,11 +50,12 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
 
         async Task ProcessAsync(long until)
         {
-            while (feed.Log.Records < until)
+            do
             {
-                await feed.ProduceRoundAsync(until, cancellation).ConfigureAwait(false);
+                if (feed.Log.Records < until) await feed.ProduceRoundAsync(until, null, cancellation).ConfigureAwait(false);
                 await cluster.AwaitAppliedAsync(feed.Log, cancellation).ConfigureAwait(false);
             }
+            while (feed.Log.Records < until);
 
             await cluster.AwaitUploadsAsync(feed.Calls, cancellation).ConfigureAwait(false);
         }

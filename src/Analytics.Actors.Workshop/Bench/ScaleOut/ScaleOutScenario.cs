@@ -70,6 +70,8 @@ internal sealed class ScaleOutScenario : IBenchScenario
         progress.Report("The catch-up cases then stop the nodes, produce a backlog, and measure from the restart of the nodes.");
         if (options.BootstrapServers is null)
             progress.Report("The embedded broker retains 5 MB per partition, so records arrive in rounds, and a backlog is limited to one round.");
+        else
+            progress.Report("The other cases produce a backlog behind an open transaction, and measure from its commit.");
         progress.Report("The speed-up is a projection, not a measured throughput: the CPU time of one node alone / that of the busiest node.");
     }
 
