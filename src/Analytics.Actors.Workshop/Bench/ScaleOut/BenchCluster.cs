@@ -49,8 +49,8 @@ internal sealed class BenchCluster : IAsyncDisposable
     /// <summary>Starts all nodes again at the same time.</summary>
     public Task RestartAsync(CancellationToken cancellation) => Task.WhenAll(nodes.Select(node => node.RestartAsync(cancellation)));
 
-    /// <summary>Waits until the shards have applied all records of the log.</summary>
-    public Task AwaitAppliedAsync(BenchLog log, CancellationToken cancellation) => AwaitCountAsync("parts_applied", log.Events, cancellation);
+    /// <summary>Waits until the nodes have applied this many records since their start.</summary>
+    public Task AwaitAppliedAsync(long records, CancellationToken cancellation) => AwaitCountAsync("parts_applied", records, cancellation);
 
     /// <summary>Waits until the nodes have sent this many uploads since their start.</summary>
     public Task AwaitUploadsAsync(long uploads, CancellationToken cancellation) => AwaitCountAsync("uploads", uploads, cancellation);

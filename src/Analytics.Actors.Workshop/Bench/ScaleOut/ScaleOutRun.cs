@@ -53,7 +53,7 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
             do
             {
                 if (feed.Log.Records < until) await feed.ProduceRoundAsync(until, null, cancellation).ConfigureAwait(false);
-                await cluster.AwaitAppliedAsync(feed.Log, cancellation).ConfigureAwait(false);
+                await cluster.AwaitAppliedAsync(feed.Log.Records, cancellation).ConfigureAwait(false);
             }
             while (feed.Log.Records < until);
 
@@ -64,7 +64,7 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
         async Task CatchUpAsync()
         {
             await cluster.RestartAsync(cancellation).ConfigureAwait(false);
-            await cluster.AwaitAppliedAsync(feed.Log, cancellation).ConfigureAwait(false);
+            await cluster.AwaitAppliedAsync(feed.Log.Records - records, cancellation).ConfigureAwait(false);
             await cluster.AwaitIdleAsync(cancellation).ConfigureAwait(false);
         }
     }
