@@ -14,8 +14,8 @@ internal sealed class ShardPlacement(int shardCount, int executors)
     /// <summary>Whether every shard that the cluster has assigned to the node is running.</summary>
     public bool AreAllRunning => entries.All(entry => entry.IsRunning || !entry.IsAssigned);
 
-    /// <summary>Whether one executor has at least two shards more than another.</summary>
-    public bool IsUneven => Loads() is var loads && loads.Max() - loads.Min() > 1;
+    /// <summary>Whether one executor has no shard while another has several.</summary>
+    public bool IsUneven => NeedsMove(Loads());
 
     /// <summary>
     /// Returns the executor that holds the shard or held it last. An executor ignores messages for a shard that it does not hold, so executor 0
@@ -65,13 +65,13 @@ internal sealed class ShardPlacement(int shardCount, int executors)
         return entry.IsMoving;
     }
 
-    /// <summary>Selects the fewest running shards whose move evens out the executors, and marks them as moving. Their executors must release them.</summary>
+    /// <summary>Selects one running shard for each idle executor, and marks them as moving. Their executors must release them.</summary>
     public IReadOnlyList<ShardId> PlanMoves()
     {
         List<ShardId> moves = [];
         if (entries.Any(entry => entry.IsMoving)) return moves;
         var loads = Loads();
-        while (loads.Max() - loads.Min() > 1)
+        while (NeedsMove(loads))
         {
             var fullest = Array.IndexOf(loads, loads.Max());
             var shard = Array.FindLastIndex(entries, entry => entry is { IsAssigned: true, IsRunning: true, IsMoving: false } && entry.Executor == fullest);
@@ -84,6 +84,9 @@ internal sealed class ShardPlacement(int shardCount, int executors)
 
         return moves;
     }
+
+    // A move pauses the shard, which is only worth it for a processor that would otherwise stay unused.
+    private static bool NeedsMove(int[] loads) => loads.Min() == 0 && loads.Max() > 1;
 
     private static int IndexOfMin(int[] loads) => Array.IndexOf(loads, loads.Min());
 

@@ -133,7 +133,7 @@ internal sealed class ShardRouter
         }
     }
 
-    /// <summary>Moves shards until the executors' shard counts differ by at most one. A move is a graceful release followed by a takeover.</summary>
+    /// <summary>Moves a shard to each idle executor. A move is a graceful release followed by a takeover.</summary>
     public void Rebalance()
     {
         lock (gate)

@@ -62,7 +62,15 @@ public class ShardPlacementTests
     }
 
     [Fact]
-    public void The_planned_moves_even_out_the_executors_after_any_shards_have_left()
+    public void No_shard_moves_while_every_executor_has_one()
+    {
+        Run([.. Enumerable.Range(0, 16)]);
+        Leave([.. Enumerable.Range(0, 16).Where(shard => placement.ExecutorOf(new ShardId(shard)) == 1).Skip(1)]);
+        placement.PlanMoves().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_planned_moves_leave_no_executor_idle_after_any_shards_have_left()
     {
         var random = new Random(7);
         for (var round = 0; round < 200; round++)
