@@ -104,7 +104,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     /// <param name="sink">Receives the records of partitions that were assigned without their own sink.</param>
     /// <param name="role">Names the consumer in logs and at the brokers.</param>
     /// <param name="rights">Collects ACL denials. A partition that may not be read is reported to its sink as out of range.</param>
-    /// <param name="received">Is told the size of the received keys and values, including those that are never delivered.</param>
+    /// <param name="received">Is called with the size of the received keys and values, including those that are never delivered.</param>
     public DataConsumer(
         KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? rights = null,
         FetchMode mode = FetchMode.Eager, Action<long>? received = null)

@@ -28,7 +28,7 @@ internal sealed class FetchHub
 
     public FetchHub(FetchLimits limits)
     {
-        // An executor gets the first chance to go on without a slow shard, before the hub goes on without the whole executor.
+        // The hub waits longer than an executor, so that an executor leaves a slow shard behind before the hub leaves that executor behind.
         this.limits = limits with { WaitMs = 2 * limits.WaitMs, ProgressBytes = 2 * limits.ProgressBytes };
         executors = new ExecutorReaders(fetches, this.limits);
         served = new ServedStreams(fetches, this.limits);

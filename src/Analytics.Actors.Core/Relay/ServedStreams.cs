@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Relay;
 
 /// <summary>The relay's side of the streams: it makes other nodes readers of this node's front fetches.</summary>
 /// <remarks>Invariants: A subscriber receives only runs of an opening with its own fingerprint. At most <see cref="FetchLimits.InFlightBytes"/> plus
-/// one run are unacknowledged per subscriber. A subscriber that lags is told to fetch for itself.</remarks>
+/// one run are unacknowledged per subscriber. The relay ends a lagging subscription, and the subscriber then fetches from Kafka.</remarks>
 internal sealed class ServedStreams(FetchSchedule fetches, FetchLimits limits)
 {
     private readonly SortedList<string, Subscriber> subscribers = new(StringComparer.Ordinal);
