@@ -1,24 +1,14 @@
 namespace Analytics.Actors.Tests;
 
-/// <summary>Locates the published data and the reference vectors, which are stored next to the repository and may be absent.</summary>
+/// <summary>Locates the published data sets and the reference vectors, which are stored beside the repository and may be absent.</summary>
 public static class SharedData
 {
     /// <summary>The root of the checkout that these tests were built in; null where they run elsewhere.</summary>
     public static string? Checkout { get; } = FindCheckout();
 
-    /// <summary>The directory; null where it is absent.</summary>
-    public static string? Root { get; } = Find();
-
-    /// <summary>A path below <see cref="Root"/>; only for tests marked with <see cref="SharedDataFactAttribute"/>.</summary>
+    /// <summary>A path below ../shared. Mark a test that reads it with <see cref="SharedDataFactAttribute"/>.</summary>
     public static string Path(params string[] parts) =>
-        System.IO.Path.Combine([Root ?? throw new InvalidOperationException("../shared is absent"), .. parts]);
-
-    private static string? Find()
-    {
-        if (Checkout is null) return null;
-        var shared = System.IO.Path.Combine(Checkout, "..", "shared");
-        return Directory.Exists(shared) ? System.IO.Path.GetFullPath(shared) : null;
-    }
+        System.IO.Path.GetFullPath(System.IO.Path.Combine([Checkout ?? AppContext.BaseDirectory, "..", "shared", .. parts]));
 
     private static string? FindCheckout()
     {
@@ -28,12 +18,22 @@ public static class SharedData
     }
 }
 
-/// <summary>A fact that needs the published data. It is skipped with a reason if the data is absent.</summary>
+/// <summary>A fact that needs a folder of ../shared. If the folder is absent, the test is skipped with a reason that names the folder.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SharedDataFactAttribute : FactAttribute
 {
-    public SharedDataFactAttribute()
+    /// <param name="folder">"data" for the published data sets, or "golden" for the reference vectors.</param>
+    public SharedDataFactAttribute(string folder = "data")
     {
-        if (SharedData.Root is null) Skip = "needs the published data in ../shared beside the repository, which is absent";
+        Folder = folder;
+        var contents = folder switch
+        {
+            "data" => "the published data sets",
+            "golden" => "the reference vectors",
+            _ => throw new ArgumentOutOfRangeException(nameof(folder), folder, "Put other test inputs into tests/inputs."),
+        };
+        if (!Directory.Exists(SharedData.Path(folder))) Skip = $"needs {contents} in ../shared/{folder}";
     }
+
+    public string Folder { get; }
 }

@@ -193,12 +193,12 @@ public sealed class ConfigImportTests : IDisposable
         folder.GetFiles().Select(file => file.Name).ShouldBe([name]);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void The_samples_of_the_librarys_users_are_imported()
     {
         foreach (var (name, keys) in new[] { ("config_nested.py", 34), ("config_flat.py", 10), ("config.yaml", 35) })
         {
-            var report = JsonNode.Parse(Import(name, File.ReadAllText(SharedData.Path("migration", name)), json: true, force: true))!;
+            var report = JsonNode.Parse(Import(name, File.ReadAllText(Repository.Input("migration", name)), json: true, force: true))!;
             report["keys"]!.AsArray().Count.ShouldBe(keys, name);
             report["not_understood"]!.AsArray().ShouldBeEmpty();
             ConfigurationFile.ReadPipeline(PipelineFile).Problems.ShouldBeEmpty();

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tests.Modules;
 /// <summary>Checks the documented results of the shipped Python modules on the published data.</summary>
 public class StudyTests
 {
-    private static readonly StudyRequest Request = new(SharedData.Root is null ? "" : SharedData.Path("data"), PipelineFiles.Default, _ => { });
+    private static readonly StudyRequest Request = new(SharedData.Path("data"), PipelineFiles.Default, _ => { });
 
     [SharedDataFact]
     public async Task The_solar_forecast_keeps_its_accuracy()

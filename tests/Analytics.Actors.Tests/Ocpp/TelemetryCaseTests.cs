@@ -8,12 +8,12 @@ using Analytics.Actors.Tests.Modules;
 
 namespace Analytics.Actors.Tests.Ocpp;
 
-/// <summary>Declares each published telemetry stream, and compares the module inputs with its expected values. Single quotes stand for double quotes.</summary>
+/// <summary>Declares each stream of tests/inputs/telemetry, and compares the module inputs with its expected values. Single quotes stand for double quotes.</summary>
 public sealed class TelemetryCaseTests
 {
     private const string Avg = "'as': 'outputPowerPerGunAvg'", Max = "'as': 'outputPowerPerGunMax'";
 
-    [SharedDataFact]
+    [Fact]
     public void Connector_0_is_a_series_of_the_station()
     {
         var run = new Case("01", $$"""
@@ -28,7 +28,7 @@ public sealed class TelemetryCaseTests
         run.CheckRow("total", "stationKw");
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Several_message_types_in_one_topic_give_sessions_and_statuses()
     {
         const string Head = "{charger: value.chargePointId, action: `~";
@@ -46,7 +46,7 @@ public sealed class TelemetryCaseTests
             .ShouldBe(run.Expected["statusAtEnd"]!.AsObject().Select(gun => (gun.Key, gun.Value!.ToString())));
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Sessions_under_other_names_become_orders_in_local_time()
     {
         foreach (var file in (string[])["records.jsonl", "records-iso.jsonl"])
@@ -71,7 +71,7 @@ public sealed class TelemetryCaseTests
         }
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Energy_counters_give_the_power_of_each_hour()
     {
         var run = new Case("05", Grid("'source': 'METER-READINGS', 'time': 'timestamp'", "connectorId",
@@ -80,7 +80,7 @@ public sealed class TelemetryCaseTests
         run.CheckPower(run.Expected);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Readings_within_an_hour_give_its_mean_and_peak()
     {
         const string Gauge = "'from': 'fields.power_w', 'kind': 'gauge', 'scale': 0.001";
@@ -91,7 +91,7 @@ public sealed class TelemetryCaseTests
         run.CheckCells(run.Expected, "outputPowerPerGunMax", "maxKwPerGun");
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Sessions_over_several_hours_are_spread()
     {
         var run = new Case("07", """
@@ -103,7 +103,7 @@ public sealed class TelemetryCaseTests
         run.CheckTotals("kwh");
     }
 
-    [SharedDataFact]
+    [Fact]
     public void OCPP_2_transaction_events_give_power_and_sessions()
     {
         var run = Case.Ocpp("09", "TRANSACTION-EVENTS", "{charger: value.stationId, action: `~TransactionEvent~`, payload: value}");
@@ -112,7 +112,7 @@ public sealed class TelemetryCaseTests
         run.CheckSessions();
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Raw_OCPP_frames_give_power_and_sessions()
     {
         var run = Case.Ocpp("10", "OCPP-FRAMES", null);
@@ -121,7 +121,7 @@ public sealed class TelemetryCaseTests
         run.CheckSessions();
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Sampled_values_give_power()
     {
         var run = Case.Ocpp("11", "OCPP-METERVALUES", "{charger: value.chargePointId, action: `~MeterValues~`, payload: value}");
@@ -129,7 +129,7 @@ public sealed class TelemetryCaseTests
         run.CheckPower(run.Expected);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void A_lookup_finds_the_station_of_a_connector()
     {
         var topic = Grid("'source': 'CONNECTOR-POWER', 'station': { 'lookup': 'sites', 'by': 'ConnectorID' }, 'time': 'Hour'", "ConnectorID",
@@ -141,7 +141,7 @@ public sealed class TelemetryCaseTests
         foreach (var station in run.Expected["stations"]!.AsArray()) run.CheckPower(station!);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Status_changes_give_the_occupancy()
     {
         var run = new Case("13", Grid("'source': 'STATUS', 'transform': 'value.connectorId > `0` && value', 'station': 'chargePointId', 'time': 'timestamp'",
@@ -150,7 +150,7 @@ public sealed class TelemetryCaseTests
         run.CheckCells(run.Expected, "status", "minutesChargingPerGun", factor: 60).Average().ShouldBe((double)run.Expected["occupancy"]!, 0.0001);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Hourly_rows_under_other_names_give_a_forecast()
     {
         var run = new Case("16", """
@@ -177,7 +177,7 @@ public sealed class TelemetryCaseTests
     {
         public Case(string number, string topics, string[] names, string lookups = "", string zone = "Z", string file = "records.jsonl")
         {
-            var directory = Directory.GetDirectories(SharedData.Path("telemetry"), number + "-*").Single();
+            var directory = Directory.GetDirectories(Repository.Input("telemetry"), number + "-*").Single();
             Expected = JsonNode.Parse(File.ReadAllText(Path.Combine(directory, "expected.json")))!;
             var records = File.ReadLines(Path.Combine(directory, file)).Select(line => JsonNode.Parse(line)!).ToList();
             var modules = string.Join(',', names.Select(name => $"'{name}': {{ 'topics': ['{name}'] }}"));

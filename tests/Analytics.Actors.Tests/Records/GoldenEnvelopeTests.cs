@@ -33,7 +33,7 @@ public class GoldenEnvelopeTests
         ["unknown_topic_dict_other"] = "not read",
     };
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_do_not_differ_hold() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector =>
         {
@@ -44,7 +44,7 @@ public class GoldenEnvelopeTests
             return (Golden.Name(vector), Golden.Difference(vector["expected"]!["stations"], found));
         }));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_differ_do_as_the_rules_say() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs).Select(vector =>
         {
@@ -52,7 +52,7 @@ public class GoldenEnvelopeTests
             return (Golden.Name(vector), found == Rules[Golden.Name(vector)] ? null : found);
         }));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Every_vector_that_differs_has_a_rule() => Golden.TableIsComplete(File, Rules.Keys);
 
     internal static string Describe(SplitRecord split)

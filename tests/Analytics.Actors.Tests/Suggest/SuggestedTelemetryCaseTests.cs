@@ -4,10 +4,10 @@ using Analytics.Actors.Tool.Suggest;
 
 namespace Analytics.Actors.Tests.Suggest;
 
-/// <summary>Checks unchanged suggestions against the expected values of the shared telemetry streams.</summary>
+/// <summary>Checks unchanged suggestions against the expected values of the streams in tests/inputs/telemetry.</summary>
 public class SuggestedTelemetryCaseTests
 {
-    [SharedDataFact]
+    [Fact]
     public void Power_per_gun_and_hour_is_as_expected()
     {
         foreach (var number in (string[])["01", "05", "06", "09", "10", "11"])
@@ -20,7 +20,7 @@ public class SuggestedTelemetryCaseTests
         }
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Starts_and_stops_are_joined_to_sessions()
     {
         foreach (var number in (string[])["02", "09", "10"])
@@ -31,14 +31,14 @@ public class SuggestedTelemetryCaseTests
         }
     }
 
-    [SharedDataFact]
+    [Fact]
     public void The_response_to_a_command_is_not_a_gun_status()
     {
         var status = Run("02").Run.Last(ShippedNames.Guns)["status"]!.ToJsonString();
         status.ShouldContain("""["Available","Available"]""");
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Sessions_belong_to_their_site_and_have_local_times()
     {
         var (run, expected) = Run("03");
@@ -48,14 +48,14 @@ public class SuggestedTelemetryCaseTests
             .Distinct().ShouldBe([("08", "15", 12.0)]);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Session_energy_is_spread_over_the_charging_time()
     {
         var (run, expected) = Run("07");
         run.Hours("outputPowerPerStationAvg", 4).ShouldBe(Numbers(expected["avgKw"]), run.Text);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Status_changes_give_the_occupancy()
     {
         var (run, expected) = Run("13");
@@ -63,7 +63,7 @@ public class SuggestedTelemetryCaseTests
             .ShouldBe(Numbers(expected["minutesChargingPerGun"]), run.Text);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void Hourly_energy_becomes_power_in_kw()
     {
         var (run, expected) = Run("16");
@@ -71,13 +71,13 @@ public class SuggestedTelemetryCaseTests
         (power.Sum(), power.Max()).ShouldBe(((double)expected["energyKwh"]!, (double)expected["peakKw"]!), run.Text);
     }
 
-    [SharedDataFact]
+    [Fact]
     public void A_connector_without_a_station_gets_a_comment_about_lookups() =>
         Run("12", "CONNECTOR-POWER").Run.Text.ShouldMatch("Uncertain: ConnectorID identifies a connector.*\"lookup\": NAME, \"by\": \"ConnectorID\"");
 
     private static (SuggestionRun Run, JsonNode Expected) Run(string number, string? topic = null)
     {
-        var folder = Directory.GetDirectories(SharedData.Path("telemetry"), $"{number}-*").Single();
+        var folder = Directory.GetDirectories(Repository.Input("telemetry"), $"{number}-*").Single();
         using var input = File.OpenRead(Path.Combine(folder, "records.jsonl"));
         var records = new RecordedLines(folder).Read(input).Where(record => record.IsRecord && (topic is null || record.Topic == topic)).ToList();
         return (new SuggestionRun(records), JsonNode.Parse(File.ReadAllText(Path.Combine(folder, "expected.json")))!);

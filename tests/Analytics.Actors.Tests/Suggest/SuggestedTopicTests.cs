@@ -161,15 +161,14 @@ public class SuggestedTopicTests
         text.ShouldContain("4 stations. The field is present in all 40 items");
     }
 
-    /// <summary>Records from the field, beside topics that somebody has declared by hand.</summary>
-    [SharedDataFact]
+    /// <summary>Compares the suggestion for each stream in tests/inputs/cases with the pipeline beside the stream.</summary>
+    [Fact]
     public void Where_a_proposal_keeps_a_window_otherwise_than_its_user_it_says_that_it_is_not_sure()
     {
         var (proposals, others) = (0, new List<string>());
-        foreach (var folder in Directory.GetDirectories(SharedData.Path("cases")))
+        foreach (var folder in Directory.GetDirectories(Repository.Input("cases")))
         {
             var (file, pipeline) = (Path.Combine(folder, "records.jsonl"), Path.Combine(folder, "pipeline.json"));
-            if (!File.Exists(file) || !File.Exists(pipeline)) continue;
             using var input = File.OpenRead(file);
             foreach (var records in new RecordedLines(file).Read(input).Where(record => record.IsRecord).GroupBy(record => record.Topic!).ToList())
             {

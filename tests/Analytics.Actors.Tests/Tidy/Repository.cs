@@ -16,5 +16,8 @@ internal static class Repository
             .Order(StringComparer.Ordinal);
     }
 
+    /// <summary>The path of a file or folder in tests/inputs.</summary>
+    public static string Input(params string[] parts) => Path.Combine([Root, "tests", "inputs", .. parts]);
+
     public static string Relative(string file) => Path.GetRelativePath(Root, file).Replace(Path.DirectorySeparatorChar, '/');
 }

@@ -39,17 +39,17 @@ public class GoldenFillTests
         ["pad_missing_empty_target_zero"] = "[]",
     };
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_do_not_differ_hold() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector))
             .Select(vector => (Golden.Name(vector), Golden.Difference(vector["expected"]!["output"], Pad(vector)))));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_differ_do_as_the_rules_say() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs)
             .Select(vector => (Golden.Name(vector), Golden.Difference(JsonNode.Parse(Rules[Golden.Name(vector)]), Pad(vector)))));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Every_vector_that_differs_has_a_rule() => Golden.TableIsComplete(File, Rules.Keys);
 
     private static JsonArray Pad(JsonObject vector)

@@ -50,7 +50,7 @@ public class GoldenShapeTests
         ["pv_empty_window_raises"] = _ => null,
     };
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_do_not_differ_hold() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector =>
         {
@@ -59,7 +59,7 @@ public class GoldenShapeTests
             return (Golden.Name(vector), Golden.Difference(Golden.Compared(expected), Golden.Compared(Shape(vector))));
         }));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_differ_do_as_the_rules_say() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs).Select(vector =>
         {
@@ -67,7 +67,7 @@ public class GoldenShapeTests
             return (Golden.Name(vector), Golden.Difference(Golden.Compared(expected), Golden.Compared(Shape(vector))));
         }));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Every_vector_that_differs_has_a_rule() => Golden.TableIsComplete(File, Rules.Keys);
 
     private static JsonNode? AsTheReference(JsonNode? output) => output;

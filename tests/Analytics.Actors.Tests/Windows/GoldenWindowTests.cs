@@ -116,7 +116,7 @@ public class GoldenWindowTests
         },
     };
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_do_not_differ_hold() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector => (Golden.Name(vector), Failure(vector, (_, run) =>
         {
@@ -125,11 +125,11 @@ public class GoldenWindowTests
             Inputs(vector, run);
         }))));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Vectors_that_differ_do_as_the_rules_say() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs).Select(vector => (Golden.Name(vector), Failure(vector, Rules[Golden.Name(vector)]))));
 
-    [SharedDataFact]
+    [SharedDataFact("golden")]
     public void Every_vector_that_differs_has_a_rule() => Golden.TableIsComplete(File, Rules.Keys);
 
     private static string? Failure(JsonObject vector, Action<JsonObject, Run> check)

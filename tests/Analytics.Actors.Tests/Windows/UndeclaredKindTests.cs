@@ -61,8 +61,8 @@ public class UndeclaredKindTests
         Window("status", 60, 4).Apply(DefaultTopics.Items($$"""{"t": {{StartMs}}, "gun": 1, "status": "Charging"}"""), StartMs, StartMs)
             .Rejected.ShouldHaveSingleItem().Reason.Detail.ShouldContain("\"kind\": \"state\"");
 
-    [SharedDataFact]
-    public void Published_streams_with_pipelines_that_declare_no_kind_raise_warnings()
+    [Fact]
+    public void Telemetry_streams_with_pipelines_that_declare_no_kind_raise_warnings()
     {
         Trace("05-energy-counters").ShouldContain("\"reason\":\"probable-counter\"");
         Trace("06-readings-within-an-hour").ShouldContain("\"reason\":\"finer\"");
@@ -72,8 +72,8 @@ public class UndeclaredKindTests
         static string Trace(string name)
         {
             using var output = new StringWriter();
-            TraceFile.Run(PipelineFiles.Valid(File.ReadAllText(SharedData.Path("telemetry", name, "pipeline.json"))), new Dictionary<string, IModule>(),
-                name, File.ReadAllText(SharedData.Path("telemetry", name, "records.jsonl")), output);
+            TraceFile.Run(PipelineFiles.Valid(File.ReadAllText(Repository.Input("telemetry", name, "pipeline.json"))), new Dictionary<string, IModule>(),
+                name, File.ReadAllText(Repository.Input("telemetry", name, "records.jsonl")), output);
             return output.ToString();
         }
     }
