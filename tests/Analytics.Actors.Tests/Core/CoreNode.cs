@@ -463,7 +463,8 @@ internal sealed class CoreNode
             if (opened.Add(partition))
             {
                 var begin = node.options.LogEnds.GetValueOrDefault(partition);
-                Tell(new SourceOpened(new SourceOpening(partition, 0, begin, begin, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)]))
+                var rules = new SourceRules(partition, 0, [new RulesFrom(Version: Settings.ConfigurationVersion, FromOffset: 0)]);
+                Tell(new SourceOpened(new SourceOpening(partition, 0, begin, begin, null, rules)
                 {
                     Reader = Settings.ReaderOf(partition),
                 }));

@@ -4,6 +4,8 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
@@ -21,22 +23,21 @@ internal sealed class ReleasedStore : IDisposable
     /// <param name="name">A file of the folder Released: .db.gz for SQLite, .sql.gz for PostgreSQL.</param>
     public ReleasedStore(string name, PostgreSqlServer server)
     {
-        using var packed = File.OpenRead(Path.Combine(Repository.Root, "tests", "Analytics.Actors.Tests", "Storage", "Released", name));
-        using var unpacked = new GZipStream(packed, CompressionMode.Decompress);
+        var packed = Path.Combine(Repository.Root, "tests", "Analytics.Actors.Tests", "Storage", "Released", name);
         if (name.EndsWith(".db.gz", StringComparison.Ordinal))
         {
             file = new DatabaseFile();
             Directory.CreateDirectory(Path.GetDirectoryName(file.Path)!);
-            using var copy = File.Create(file.Path);
-            unpacked.CopyTo(copy);
+            File.WriteAllBytes(file.Path, Unpack(packed));
+            var journal = packed.Replace(".db.gz", ".history.db.gz", StringComparison.Ordinal);
+            if (File.Exists(journal)) File.WriteAllBytes(Path.ChangeExtension(file.Path, ".history.db"), Unpack(journal));
         }
         else
         {
             var database = $"released_{Guid.NewGuid():n}";
             server.Execute($"CREATE DATABASE {database} TEMPLATE template0");
             address = $"postgres://postgres@127.0.0.1:{server.Port}/{database}?sslmode=disable";
-            using var text = new StreamReader(unpacked, Encoding.UTF8);
-            Run(text.ReadToEnd());
+            Run(Encoding.UTF8.GetString(Unpack(packed)));
         }
 
         // They ended long ago, also for a machine whose clock is behind the one that the release ran on.
@@ -49,6 +50,18 @@ internal sealed class ReleasedStore : IDisposable
     /// <summary>The store is a <see cref="Core.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/> too.</summary>
     public ICheckpointStore Connect() =>
         file is null ? new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address), PostgreSqlServer.Patient) : new SqliteCheckpointStore(file.Path);
+
+    /// <summary>The journal of the result history, at its default location.</summary>
+    public JournalDatabase OpenJournal() =>
+        JournalDatabase.BesideStore(file is null ? new StoreOptions { Url = address } : new StoreOptions { Path = file.Path }, Waiting.Timeout);
+
+    /// <summary>The rows of the store by table, with one row per outbox entry and with the change log applied.</summary>
+    public Dictionary<string, List<object[]>> Contents()
+    {
+        var tables = Tables().ToDictionary(table => table, table => table == "outbox" ? OutboxEntries() : Rows($"SELECT * FROM {table}"));
+        if (tables.Remove("change_log", out var log)) ReleasedChangeLog.Apply(log, tables);
+        return tables;
+    }
 
     /// <summary>Rows as the database's own client reads them.</summary>
     public List<object[]> Rows(string sql)
@@ -100,9 +113,9 @@ internal sealed class ReleasedStore : IDisposable
         return entries;
     }
 
-    /// <summary>The tables of the store itself.</summary>
+    /// <summary>The tables of the store itself, without those of the result history.</summary>
     public List<string> Tables() => Rows(file is null
-            ? "SELECT tablename::text FROM pg_tables WHERE schemaname = 'public'"
+            ? "SELECT tablename::text FROM pg_tables WHERE schemaname = 'public' AND tablename NOT IN ('history_journal', 'history_offsets')"
             : "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite_%'")
         .ConvertAll(row => (string)row[0]);
 
@@ -120,6 +133,14 @@ internal sealed class ReleasedStore : IDisposable
     }));
 
     public void Dispose() => file?.Dispose();
+
+    private static byte[] Unpack(string path)
+    {
+        using var packed = new GZipStream(File.OpenRead(path), CompressionMode.Decompress);
+        using var unpacked = new MemoryStream();
+        packed.CopyTo(unpacked);
+        return unpacked.ToArray();
+    }
 
     private void Run(string sql)
     {

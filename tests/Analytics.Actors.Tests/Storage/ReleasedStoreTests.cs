@@ -23,7 +23,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// Checks that the current version opens databases written by released versions without loss. Each database is named after the commit of its release.
 /// docs/testing.md describes how they were created.
 /// </summary>
-public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
+public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     /// <summary>After an orderly stop, and then renewed as after a restored backup.</summary>
     private const string Stopped = "9b3b363-stopped.db.gz";
@@ -41,6 +41,10 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
     private const string ThirdStopped = "85c1fdb2-stopped.db.gz", ThirdKilled = "85c1fdb2-killed.db.gz",
         ThirdStoppedOnServer = "85c1fdb2-stopped.sql.gz", ThirdKilledOnServer = "85c1fdb2-killed.sql.gz";
 
+    /// <summary>Of the fourth release.</summary>
+    private const string FourthStopped = "978e3610-stopped.db.gz", FourthKilled = "978e3610-killed.db.gz",
+        FourthStoppedOnServer = "978e3610-stopped.sql.gz", FourthKilledOnServer = "978e3610-killed.sql.gz";
+
     [Theory]
     [InlineData(Stopped)]
     [InlineData(StoppedLater)]
@@ -52,14 +56,20 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
     [InlineData(ThirdKilled)]
     [InlineData(ThirdStoppedOnServer)]
     [InlineData(ThirdKilledOnServer)]
+    [InlineData(FourthStopped)]
+    [InlineData(FourthKilled)]
+    [InlineData(FourthStoppedOnServer)]
+    [InlineData(FourthKilledOnServer)]
     public async Task Everything_in_it_is_there(string name)
     {
         using var released = new ReleasedStore(name, server);
-        var left = released.Tables().ToDictionary(table => table, table => released.Rows($"SELECT * FROM {table}"));
+        var left = released.Contents();
         var schema = left["schema_version"].Max(row => Number(row[0]));
         left.Remove("schema_version");
-        left["outbox"] = released.OutboxEntries();
         left.Values.Sum(rows => rows.Count).ShouldBeGreaterThan(250);
+
+        const string Superseded = "SELECT node, superseded FROM cluster_node";
+        var superseded = released.Rows(Superseded);
 
         await using var store = released.Connect();
         var (group, shards) = Pins(released);
@@ -71,7 +81,8 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
             rows.Order(StringComparer.Ordinal).ShouldBe(expected!.Select(Line).Order(StringComparer.Ordinal), table);
         }
 
-        // No method tells how far routers had come, behind which new rules begin, or who founded the cluster last.
+        // No method returns the superseded sessions of a node, the offsets granted to routers, or the last founder of the cluster.
+        released.Rows(Superseded).Select(Line).ShouldBe(superseded.Select(Line), ignoreOrder: true);
         foreach (var table in new[] { "source_grant", "cluster_founder" })
         {
             if (left.Remove(table, out var rows)) released.Rows($"SELECT * FROM {table}").Select(Line).ShouldBe(rows.Select(Line), ignoreOrder: true);
@@ -90,17 +101,22 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
     [InlineData(ThirdKilled)]
     [InlineData(ThirdStoppedOnServer)]
     [InlineData(ThirdKilledOnServer)]
+    [InlineData(FourthStopped)]
+    [InlineData(FourthKilled)]
+    [InlineData(FourthStoppedOnServer)]
+    [InlineData(FourthKilledOnServer)]
     public async Task Its_shards_go_on_where_they_were(string name)
     {
         using var released = new ReleasedStore(name, server);
         var (group, shards) = Pins(released);
-        var keys = released.Rows("SELECT kind, key FROM entity").ConvertAll(row => (Kind: (EntityKind)Number(row[0]), Key: Line(row[1]).Split('\u001f')));
+        var contents = released.Contents();
+        var keys = contents["entity"].ConvertAll(row => (Kind: (EntityKind)Number(row[1]), Key: Line(row[2]).Split('\u001f')));
         var stations = keys.Where(entity => entity.Kind is EntityKind.Station or EntityKind.Window).Select(entity => entity.Key[0]).Distinct()
             .Order(StringComparer.Ordinal).ToList();
         var batches = keys.Where(entity => entity.Kind == EntityKind.Batch).Select(entity => new BatchKey(entity.Key[0], entity.Key[1])).Distinct().ToList();
-        var outbox = released.OutboxEntries();
-        var pipeline = PipelineFiles.Valid((string)released.Rows("SELECT text FROM configuration ORDER BY number DESC")[0][0]);
-        var isKilled = name.Contains("-killed.", StringComparison.Ordinal);
+        var outbox = contents["outbox"];
+        var pipeline = PipelineOf(released);
+        var isKilled = IsKilled(name);
         (batches.Count > 0).ShouldBe(isKilled);
         (outbox.Count > 0).ShouldBe(isKilled);
 
@@ -125,12 +141,13 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
             node.SentTo(WayOf((string)entry[1]), (int)Number(entry[2]))
                 .ShouldContain(sent => sent.Value.SequenceEqual((byte[])entry[5]), $"{entry[1]}[{entry[2]}]");
 
-        // What the release put into windows is part of the next inputs: 168 hours of each gun.
+        // What the release put into windows is part of the next inputs: 168 hours of each gun of the simulated stations.
+        stations.RemoveAll(station => station is "M1" or "CP1" or "CP2");
         node.Calls.Clear();
         node.Produce("SCHEDULE-STATION-PARAM", $"[{string.Join(',', stations.Select(station => $$"""{"stationId":"{{station}}","gunNum":4}"""))}]");
         node.Advance(60_000);
         var calls = node.Calls.Where(call => call.Module == "load_prediction").ToList();
-        calls.Select(call => call.Station).Order(StringComparer.Ordinal).ShouldBe(stations.Except(isKilled ? [Paused(released)] : []));
+        calls.Select(call => call.Station).Order(StringComparer.Ordinal).ShouldBe(stations.Except(isKilled ? [Paused(contents["entity"])] : []));
         calls.ShouldAllBe(call => call.Input["_data_quality"]!["missing_topics"]!.AsArray().Count == 0);
         calls.ShouldAllBe(call => call.Input["outputPowerPerGunAvg"]!.AsArray().Count(hour => hour!.AsArray().Any(power => (double)power! > 0)) > 150);
 
@@ -154,7 +171,7 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
         const string Returned = "MODULE-OUTPUT-EVALUATION_MODEL";
         using var released = new ReleasedStore(name, server);
         var (group, count) = Pins(released);
-        var pipeline = PipelineFiles.Valid((string)released.Rows("SELECT text FROM configuration ORDER BY number DESC")[0][0]);
+        var pipeline = PipelineOf(released);
         LegacyOutputs.TopicsOf(pipeline).Select(topic => topic.Name).ShouldContain(Returned);
         List<string> stations = [];
         await using (var store = released.Connect())
@@ -210,17 +227,26 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
     private static CoreNode Start(ReleasedStore released, PipelineConfiguration pipeline)
     {
         var (group, shards) = Pins(released);
+        var version = Number(released.Rows("SELECT max(number) FROM configuration")[0][0]);
         return new CoreNode(pipeline, new CoreNodeOptions
         {
+            Adjust = settings => settings with { ConfigurationVersion = version },
             Group = group,
             Shards = shards,
             OpenStore = released.Connect,
             LogEnds = released.Rows("SELECT topic, partition, granted FROM source_grant UNION ALL SELECT topic, partition, next_offset FROM position")
                 .GroupBy(row => new TopicPartition((string)row[0], (int)Number(row[1])))
                 .ToDictionary(rows => rows.Key, rows => rows.Max(row => Number(row[2]))),
-            StartMs = Number(released.Rows("SELECT max(at_ms) FROM cluster_event")[0][0]) + 60_000,
+            StartMs = RestartMs(released),
         });
     }
+
+    private static long RestartMs(ReleasedStore released) => Number(released.Rows("SELECT max(at_ms) FROM cluster_event")[0][0]) + 60_000;
+
+    private static PipelineConfiguration PipelineOf(ReleasedStore released) =>
+        PipelineFiles.Valid((string)released.Rows("SELECT text FROM configuration ORDER BY number DESC")[0][0]);
+
+    private static bool IsKilled(string name) => name.Contains("-killed.", StringComparison.Ordinal);
 
     private static (string Group, int Shards) Pins(ReleasedStore released)
     {
@@ -229,8 +255,8 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
     }
 
     /// <summary>The one station that an operator had paused.</summary>
-    private static string Paused(ReleasedStore released) => Line(released.Rows($"SELECT key, state FROM entity WHERE kind = {(int)EntityKind.Station}")
-        .Where(row => StationRows.IsPaused(new EntityState(EntityKind.Station, "", (byte[])row[1]))).ShouldHaveSingleItem()[0]);
+    private static string Paused(List<object[]> entities) => Line(entities.Where(row => (EntityKind)Number(row[1]) == EntityKind.Station)
+        .Where(row => StationRows.IsPaused(new EntityState(EntityKind.Station, "", (byte[])row[3]))).ShouldHaveSingleItem()[2]);
 
     private static long Number(object value) => Convert.ToInt64(value, CultureInfo.InvariantCulture);
 
@@ -243,6 +269,13 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
         described.StoreId.ShouldBe(identity.StoreId);
         // Shards that read their sources themselves.
         var isSecond = left["shard"][0].Length > 6;
+        if (schema >= Migrations.ChangeLog)
+        {
+            // No method returns the columns log_epoch and supported_schema.
+            left["shard"] = left["shard"].ConvertAll(row => row[..7]);
+            left["cluster_node"] = left["cluster_node"].ConvertAll(row => row[..21]);
+        }
+
         var raised = schema >= 10 ? 0 : isSecond ? 1 : 2;
         var tables = new Dictionary<string, List<string>>
         {
@@ -256,7 +289,7 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
         };
 
         // Before anybody takes a shard over, which changes its row.
-        const int Seen = 14;
+        const int Superseded = 2, Seen = 14;
         var knowsMembers = left["cluster_node"][0].Length > Seen + 1;
         var nodes = await cluster.ReadNodesAsync(default);
         nodes.ShouldAllBe(node => !node.IsAlive && node.Entry.Member.Protocol == (isSecond ? 2 : knowsMembers ? 1 : 0)
@@ -265,7 +298,7 @@ public sealed class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<
         {
             // The store tells how long ago a node was seen, by a clock that goes on.
             row[Seen] = "seen";
-            row[2].ShouldBe("", "no session was superseded");
+            row[Superseded] = "";
         }
 
         tables["cluster_node"] = [.. nodes.Select(node => node.Entry).Select(node => Line(
