@@ -60,13 +60,14 @@ internal sealed class ExecutorReaders(FetchSchedule fetches, FetchLimits limits)
 
         public override long? PositionIn(SourceOpening opening) => next;
 
-        public override bool IsReady(SourceOpening opening, bool hasBacklog) => !IsPaused;
+        public override bool IsReady(SourceOpening opening) => !IsPaused;
 
-        public override void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
+        public override bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
         {
             next = run.To;
             run.Retain();
             effects.Add(new DeliverRun(executor, new RunArrived(run, order.Stream)));
+            return true;
         }
     }
 }

@@ -40,11 +40,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
-    public void Receive(RoutedRun run, bool hasBacklog, long nowMs, List<NodeEffect> effects)
+    public void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
     {
         // A run further ahead was usually fetched before the last seek. It must not move the fetch, or the readers would lag again.
         var isNext = run.From <= Next && Next < run.To;
-        Offer(run, hasBacklog, nowMs, effects);
+        Offer(run, nowMs, effects);
         if (isNext) (Next, idleSinceMs) = (run.To, null);
         else if (IsStarted) skippedTo = Math.Max(skippedTo, run.To);
         if (isNext && (buffer.Count > 0 || IsNeeded(run)))
@@ -59,13 +59,13 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Offers the buffered runs to the readers again. Returns true if a reader took one.</summary>
-    public bool Drain(bool hasBacklog, long nowMs, List<NodeEffect> effects)
+    public bool Drain(long nowMs, List<NodeEffect> effects)
     {
         if (buffer.Count == 0) return false;
         var hasTaken = false;
-        if (IsAnyReadyForBuffer(hasBacklog))
+        if (IsAnyReadyForBuffer())
         {
-            foreach (var run in buffer) hasTaken |= Offer(run, hasBacklog, nowMs, effects);
+            foreach (var run in buffer) hasTaken |= Offer(run, nowMs, effects);
         }
 
         while (buffer.TryPeek(out var first) && !IsNeeded(first)) Drop();
@@ -115,14 +115,13 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         (Next, isOrdered, isPaused, isRepositioned, idleSinceMs) = (-1, false, false, false, null);
     }
 
-    private bool Offer(RoutedRun run, bool hasBacklog, long nowMs, List<NodeEffect> effects)
+    private bool Offer(RoutedRun run, long nowMs, List<NodeEffect> effects)
     {
         var hasTaken = false;
         foreach (var reader in readers)
         {
-            if (!Needs(reader, run) || !reader.IsReady(opening, hasBacklog)) continue;
-            reader.Receive(run, nowMs, effects);
-            reader.Pace.Took(run, nowMs);
+            if (!Needs(reader, run) || !reader.IsReady(opening) || !reader.Receive(run, nowMs, effects)) continue;
+            if (!Needs(reader, run)) reader.Pace.Took(run, nowMs);
             hasTaken = true;
         }
 
@@ -130,11 +129,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     // The buffer can hold thousands of small runs.
-    private bool IsAnyReadyForBuffer(bool hasBacklog)
+    private bool IsAnyReadyForBuffer()
     {
         foreach (var reader in readers)
         {
-            if (reader.PositionIn(opening) is { } position && position >= Start && position < Next && reader.IsReady(opening, hasBacklog)) return true;
+            if (reader.PositionIn(opening) is { } position && position >= Start && position < Next && reader.IsReady(opening)) return true;
         }
 
         return false;

@@ -20,7 +20,7 @@ internal sealed class CatchUpTurns(SourceOpening opening, BufferedFetch fetch, L
 
     /// <summary>Moves the fetch if the turn is over. Returns true if a reader is ready for its next run.</summary>
     /// <param name="frontStart">Readers below this offset lag.</param>
-    public bool Settle(long frontStart, bool hasBacklog, long nowMs)
+    public bool Settle(long frontStart, long nowMs)
     {
         (DueMs, HasLaggards) = (null, false);
         waiting.Clear();
@@ -30,7 +30,7 @@ internal sealed class CatchUpTurns(SourceOpening opening, BufferedFetch fetch, L
             if (!reader.UsesCatchUpFetch || reader.PositionIn(opening) is not { } position || position >= frontStart) continue;
             HasLaggards = true;
             isInUse |= IsServed(position);
-            if (reader.IsReady(opening, hasBacklog)) waiting.Add((reader.Pace.IsSlow(nowMs), position));
+            if (reader.IsReady(opening)) waiting.Add((reader.Pace.IsSlow(nowMs), position));
         }
 
         if (waiting.Count == 0) return false;

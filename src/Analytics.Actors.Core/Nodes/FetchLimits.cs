@@ -21,7 +21,10 @@ internal sealed record FetchLimits
     public long NearOffsets { get; init; } = 20_000;
 
     /// <summary>A partition with more unread offsets has a backlog.</summary>
-    public long BacklogOffsets { get; init; } = Sources.RoutedRun.BacklogOffsets;
+    public long BacklogOffsets { get; init; } = 10_000;
+
+    /// <summary>The share of a shard's capacity by which a partition's turn may exceed its limit. Without it, a turn would be one record.</summary>
+    public double TurnShare { get; init; } = 0.05;
 
     /// <summary>The weight of the runs that a relay sends to one node before it needs an acknowledgement.</summary>
     public long InFlightBytes { get; init; } = 16 * 1024 * 1024;

@@ -515,9 +515,9 @@ internal sealed class NodeCore
         {
             var slot = slots.GetValueAtIndex(index);
             if (slot.Shard is null || !(slot.IsTouched || isAnyTouched)) continue;
-            var room = (slot.Shard.Outputs.Outbox.BackpressureVersion, slot.Shard.Fullness switch { < 0.5 => 0, < 1 => 1, _ => 2 });
-            hasChanged |= room != slot.Capacity;
-            slot.Capacity = room;
+            var version = slot.Shard.Outputs.Outbox.BackpressureVersion;
+            hasChanged |= version != slot.BackpressureVersion;
+            slot.BackpressureVersion = version;
         }
 
         return hasChanged;

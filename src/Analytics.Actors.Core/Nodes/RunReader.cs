@@ -17,15 +17,16 @@ internal abstract class RunReader(ReaderPace pace)
     /// <summary>Returns the offset that the reader needs next, also under backpressure. Null if the reader cannot read this opening at all.</summary>
     public abstract long? PositionIn(SourceOpening opening);
 
-    /// <summary>Returns true if the reader can take a run now.</summary>
-    /// <param name="hasBacklog">Runs of a backlog must leave room for the fresh records of other partitions.</param>
-    public abstract bool IsReady(SourceOpening opening, bool hasBacklog);
+    /// <summary>Returns true if the reader wants its next run now.</summary>
+    public abstract bool IsReady(SourceOpening opening);
 
     /// <summary>Returns false if the run lacks events that the reader needs.</summary>
     public virtual bool Accepts(RoutedRun run) => true;
 
-    /// <summary>Takes a run that contains the reader's position. A reader that keeps the run must retain it.</summary>
-    public abstract void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects);
+    /// <summary>
+    /// Offers a run that contains the reader's position. Returns false if the reader takes none of it. A reader that keeps the run must retain it.
+    /// </summary>
+    public abstract bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects);
 }
 
 /// <summary>Tracks whether a reader is worth waiting for. It covers all partitions, because a reader that is busy with one cannot read another.</summary>

@@ -68,7 +68,7 @@ internal sealed class SharedFetch
     public void Read(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects)
     {
         logEnd = Math.Max(logEnd, run.To + run.Behind);
-        (stream == FetchStream.Front ? front : behind).Receive(run, run.Behind > limits.BacklogOffsets, nowMs, effects);
+        (stream == FetchStream.Front ? front : behind).Receive(run, nowMs, effects);
     }
 
     /// <summary>Fetches the buffered runs again if one of them was streamed without the events of these shards. Returns true in that case.</summary>
@@ -80,15 +80,18 @@ internal sealed class SharedFetch
         return !(isFrontCovered && isBehindCovered);
     }
 
+    /// <summary>Offers the buffered runs to the readers that are ready. Returns true if a reader took records.</summary>
+    public bool Drain(long nowMs, List<NodeEffect> effects) => behind.Drain(nowMs, effects) | front.Drain(nowMs, effects);
+
     /// <summary>Offers buffered runs to the readers that have become ready, and emits the fetch orders. Returns true if a reader took a run.</summary>
     public bool Settle(long nowMs, List<NodeEffect> effects)
     {
-        var hasTaken = behind.Drain(HasBacklog(behind), nowMs, effects) | front.Drain(HasBacklog(front), nowMs, effects);
+        var hasTaken = Drain(nowMs, effects);
         var isAwaited = PositionFront(nowMs);
         front.LimitWait(isAwaited, logEnd - front.Next, nowMs);
         front.Order(isAwaited, nowMs, effects);
 
-        isAwaited = turns.Settle(front.Start, HasBacklog(behind), nowMs);
+        isAwaited = turns.Settle(front.Start, nowMs);
         behind.LimitWait(isAwaited, logEnd - behind.Next, nowMs);
         if (turns.HasLaggards) behind.Order(isAwaited, nowMs, effects);
         else behind.Stop(effects);
@@ -102,32 +105,32 @@ internal sealed class SharedFetch
         behind.Stop(effects);
     }
 
-    private bool HasBacklog(BufferedFetch fetch) => fetch.IsStarted && logEnd - fetch.Next > limits.BacklogOffsets;
+    /// <summary>True if many records follow the front fetch in the log.</summary>
+    public bool HasBacklog => front.IsStarted && logEnd - front.Next > limits.BacklogOffsets;
 
     private static bool MayRewindFor(RunReader reader, long nowMs) => reader.MayRewindFront && !reader.Pace.IsSlow(nowMs);
 
     // Moves the front fetch to the lowest reader of the leading group. Returns true if a reader is ready for its next run.
     private bool PositionFront(long nowMs)
     {
-        var hasBacklog = HasBacklog(front);
         long top = -1, topReady = -1, lowest = long.MaxValue;
         foreach (var reader in readers)
         {
             if (reader.PositionIn(Opening) is not { } position || position <= topReady) continue;
             top = Math.Max(top, position);
-            if (reader.IsReady(Opening, hasBacklog)) topReady = position;
+            if (reader.IsReady(Opening)) topReady = position;
         }
 
         if (topReady < 0) return false;
         var isUnused = !front.IsStarted || top < front.Start;
         // The usual case: all readers are at the front or lag, and there is no backlog to share.
-        if (!isUnused && !hasBacklog && top <= front.Next) return topReady == front.Next;
+        if (!isUnused && !HasBacklog && top <= front.Next) return topReady == front.Next;
         foreach (var reader in readers)
         {
             if (reader.PositionIn(Opening) is not { } position || position >= lowest) continue;
             var isMember = isUnused ? limits.AreGrouped(position, top, logEnd) && (position == top || !reader.Pace.IsSlow(nowMs))
                 : position >= front.Start ? limits.AreGrouped(Math.Max(position, front.Next), top, logEnd)
-                : limits.ShareBacklog(position, top, logEnd) && MayRewindFor(reader, nowMs) && reader.IsReady(Opening, hasBacklog);
+                : limits.ShareBacklog(position, top, logEnd) && MayRewindFor(reader, nowMs) && reader.IsReady(Opening);
             if (isMember) lowest = position;
         }
 

@@ -69,13 +69,15 @@ internal sealed class SharedFetches(FetchLimits limits)
         if (uncovered?.RefetchUncovered(shards) == true) fetches.Touch(uncovered);
     }
 
-    /// <summary>Signals that a shard's backpressure has started or ended.</summary>
+    /// <summary>Signals that a shard's messages to other shards have started or stopped limiting its reading.</summary>
     public void CapacityChanged() => fetches.TouchAll();
 
     /// <summary>Returns true if a shard took a buffered run.</summary>
     public bool Settle(long nowMs, List<NodeEffect> effects)
     {
-        var hasTaken = fetches.Settle(nowMs, effects);
+        var hasTaken = false;
+        foreach (var reader in readers) hasTaken |= GiveTurns(reader, nowMs, effects);
+        hasTaken |= fetches.Settle(nowMs, effects);
         // A shard that finishes the history of one partition may resume others.
         while (warmingVersion is { } seen && readers.Sum(static reader => reader.Shard.Warming.Version) is var version && version != seen)
         {
@@ -87,23 +89,23 @@ internal sealed class SharedFetches(FetchLimits limits)
         return hasTaken;
     }
 
+    private bool GiveTurns(ShardReader reader, long nowMs, List<NodeEffect> effects)
+    {
+        var hasTaken = false;
+        while (reader.NextTurn() is { } partition)
+        {
+            if (fetches.Find(partition) is not { } fetch) continue;
+            hasTaken |= fetch.Drain(nowMs, effects);
+            fetches.Touch(fetch);
+        }
+
+        return hasTaken;
+    }
+
     private static void Join(ShardReader reader, SharedFetch fetch, long nowMs)
     {
         if (!fetch.Opening.IsReadBy(reader.Shard.Id)) return;
         reader.Shard.Open(fetch.Opening);
         fetch.Add(reader, nowMs);
-    }
-
-    private sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(new ReaderPace(limits))
-    {
-        public Shard Shard => shard;
-
-        public override long? PositionIn(SourceOpening opening) => shard.FetchOffset(opening);
-
-        public override bool IsReady(SourceOpening opening, bool hasBacklog) => shard.Fullness < (hasBacklog ? 0.5 : 1) && shard.MayRead(opening);
-
-        public override bool Accepts(RoutedRun run) => run.Covers(shard.Id);
-
-        public override void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects) => shard.Receive(run, nowMs);
     }
 }

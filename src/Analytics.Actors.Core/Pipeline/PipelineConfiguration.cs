@@ -96,6 +96,25 @@ internal sealed record PipelineConfiguration
             return KafkaTopics.Where(topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !IsLocalOutput(topic.Name))));
         }
     }
+
+    /// <summary>Returns the consumed Kafka topics that the data of these topics comes from: directly, through a lookup, or through modules.</summary>
+    public HashSet<string> UpstreamSources(IEnumerable<string> topics)
+    {
+        var sources = new HashSet<string>(StringComparer.Ordinal);
+        var seen = new HashSet<string>(topics, StringComparer.Ordinal);
+        var pending = new Stack<string>(seen);
+        while (pending.TryPop(out var name))
+        {
+            var topic = Topics[name];
+            sources.Add(topic.SourceName);
+            if (topic.Lookup is { } lookup && DeviceWindows[lookup.WindowName].Source is { } entries) sources.Add(entries);
+            if (topic.OutputOf is not { } producer || !Modules[producer].Enabled) continue;
+            foreach (var input in Modules[producer].Topics.Where(seen.Add)) pending.Push(input);
+        }
+
+        sources.IntersectWith(SourceTopics.Select(topic => topic.Name));
+        return sources;
+    }
 }
 
 /// <summary>The topic, and the field of its newest entry, that holds a station's time zone.</summary>

@@ -155,19 +155,19 @@ internal sealed class ServedStreams(FetchSchedule fetches, FetchLimits limits)
 
         public override long? PositionIn(SourceOpening opening) => Next;
 
-        public override bool IsReady(SourceOpening opening, bool hasBacklog) =>
-            !IsPaused && (hasBacklog ? subscriber.Room.ForBacklog : subscriber.Room.ForFresh);
+        public override bool IsReady(SourceOpening opening) => !IsPaused && (fetch.HasBacklog ? subscriber.Room.ForBacklog : subscriber.Room.ForFresh);
 
         // The buffer may still hold runs that this node received as a subscriber, before it became the relay.
         public override bool Accepts(RoutedRun run) => run.Shards is null;
 
-        public override void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
+        public override bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
         {
             Next = run.To;
             subscriber.SentBytes += run.Weight;
             run.Retain();
             effects.Add(new SendToPeer(
                 subscriber.Name, new StreamedRun(Id, request.Partition, request.Fingerprint, subscriber.SentBytes, subscriber.Shards, run)));
+            return true;
         }
     }
 }

@@ -26,14 +26,16 @@ internal sealed class Arrivals(
 
     /// <summary>
     /// Processes the shard's share of a run from the shard's position on, if the run contains that position. The bytes are valid only during the
-    /// call.
+    /// call. Returns false if the shard stopped before the end of the run, because it has reached <paramref name="fullnessMax"/>.
     /// </summary>
-    public void Take(RoutedRun run, long nowMs)
+    public bool Take(RoutedRun run, double fullnessMax, long nowMs)
     {
-        if (logs.Begin(run) is not { } log) return;
-        if (run.Opening.Reader is null) TakeEvents(run, log, nowMs);
-        else TakeRecords(run, log, nowMs);
-        logs.End(run, log, nowMs);
+        if (logs.Begin(run) is not { } log) return true;
+        var isComplete = backlog.Fullness < fullnessMax
+            && (run.Opening.Reader is null ? TakeEvents(run, log, fullnessMax, nowMs) : TakeRecords(run, log, fullnessMax, nowMs));
+        if (isComplete) logs.End(run, log, nowMs);
+        else log.HasBacklog = true;
+        return isComplete;
     }
 
     /// <summary>
@@ -66,7 +68,7 @@ internal sealed class Arrivals(
         if (backlog.Count == 0) stations.EnforceLimit();
     }
 
-    private void TakeEvents(RoutedRun run, PartitionCursor log, long nowMs)
+    private bool TakeEvents(RoutedRun run, PartitionCursor log, double fullnessMax, long nowMs)
     {
         var shard = outputs.Shard.Value;
         var from = log.Received;
@@ -83,7 +85,8 @@ internal sealed class Arrivals(
                 (nextRow < rows.Length ? rows[nextRow] : (int?)null, nextManifest < run.Manifests.Count ? run.Manifests[nextManifest].Manifest : null);
             var output = nextOutput < run.Outputs.Count ? run.Outputs[nextOutput] : (Offset: long.MaxValue, Origin: default);
             var offset = Math.Min(Math.Min(row is { } at ? run.Events.Records[at].Offset : long.MaxValue, manifest?.Offset ?? long.MaxValue), output.Offset);
-            if (offset == long.MaxValue) break;
+            if (offset == long.MaxValue) return true;
+            if (backlog.Fullness >= fullnessMax) return false;
             arrival.ReadRun(
                 run, offset, row is { } own && run.Events.Records[own].Offset == offset ? own : null, manifest?.Offset == offset ? manifest : null,
                 output.Offset == offset ? output.Origin : null);
@@ -93,14 +96,18 @@ internal sealed class Arrivals(
     }
 
     // No other shard reads these records, and most belong to a resident station, so it is cheapest to split them here.
-    private void TakeRecords(RoutedRun run, PartitionCursor log, long nowMs)
+    private bool TakeRecords(RoutedRun run, PartitionCursor log, double fullnessMax, long nowMs)
     {
         var from = log.Received;
-        for (var index = 0; index < run.Records.Count; index++)
+        var index = 0;
+        while (index + StationPrefetcher.GroupSize < run.Records.Count && run.Records[index + StationPrefetcher.GroupSize].Offset <= from)
+            index += StationPrefetcher.GroupSize;
+        for (; index < run.Records.Count; index++)
         {
             var record = run.Records[index];
             if (index % StationPrefetcher.GroupSize == 0) expected.PrefetchGroup(run.Records, index, parts.TopicOf(record.Partition.Topic)?.Configuration.Name);
             if (record.Offset < from) continue;
+            if (backlog.Fullness >= fullnessMax) break;
             cursor.Current = new RecordAddress(record.Partition, record.Offset);
             var station = expected.Find(record, index);
             if (station is not null && backlog.Count == 0 && parts.TryApplyPlain(record, log, station, nowMs))
@@ -118,6 +125,7 @@ internal sealed class Arrivals(
         cursor.Current = null;
         // Drops the prefetched references at the end of the run, whose bytes may then be released.
         expected.Clear();
+        return index == run.Records.Count;
     }
 
     private void ApplyOrWait(Station? ofKey, long nowMs)

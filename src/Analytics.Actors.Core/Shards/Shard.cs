@@ -224,12 +224,13 @@ internal sealed class Shard
     /// <summary>See <see cref="SourceProgress.UpdateEndOffsets"/>.</summary>
     internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs) => progress.UpdateEndOffsets(ends, requestedMs);
 
-    /// <summary>See <see cref="Arrivals.Take(RoutedRun, long)"/>.</summary>
-    public void Receive(RoutedRun run, long nowMs)
+    /// <summary>See <see cref="Arrivals.Take(RoutedRun, double, long)"/>.</summary>
+    public bool Receive(RoutedRun run, double fullnessMax, long nowMs)
     {
         IsBusy = true;
-        arrivals.Take(run, nowMs);
+        var isComplete = arrivals.Take(run, fullnessMax, nowMs);
         IsBusy = false;
+        return isComplete;
     }
 
     /// <summary>See <see cref="ShardMessages.Receive"/>.</summary>
@@ -298,7 +299,7 @@ internal sealed class Shard
     public void ClockSetBack(long byMs, long nowMs)
     {
         sweptMs = Math.Min(sweptMs, nowMs);
-        progress.ClockSetBack(nowMs);
+        progress.ClockSetBack(byMs);
         stations.ClockSetBack(byMs, nowMs);
         Batches.LimitTimers(nowMs);
         Handlers.LimitTimers(nowMs);

@@ -9,7 +9,8 @@ namespace Analytics.Actors.Core.Shards;
 internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers)
 {
     private readonly Queue<WaitingRecord> waiting = new();
-    private long bytes;
+    private long bytes, stationEvents;
+    private int forwardedCount;
 
     /// <summary>The number of buffered records.</summary>
     public int Count => waiting.Count;
@@ -17,31 +18,47 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     /// <summary>The oldest buffered record, or null if there is none.</summary>
     public WaitingRecord? Oldest => waiting.TryPeek(out var record) ? record : null;
 
+    /// <summary>True if events that another shard forwarded are among the buffered records.</summary>
+    public bool HasForwardedEvents => forwardedCount > 0;
+
     /// <summary>True if the shard has refused a message of another shard. The shard requests a retransmission when it has capacity again.</summary>
     public bool HasRefusedMessages { get; set; }
 
     /// <summary>
     /// The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more. Results that wait
-    /// for a batch handler count as outbox bytes.
+    /// for a batch handler count as outbox bytes. A buffered record counts as one call for each of its stations.
     /// </summary>
-    public double Fullness => Math.Max(
-        // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
-        Math.Max(calls.IsHolding ? 0 : calls.PendingCount / (double)settings.CallsMax,
-            (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes)) / (double)settings.OutboxBytesMax),
-        Math.Max(waiting.Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
+    public double Fullness
+    {
+        get
+        {
+            // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
+            var callCount = calls.IsHolding ? 0 : calls.PendingCount + stationEvents;
+            var outboxBytes = outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes);
+            var fullness = Math.Max(callCount / (double)settings.CallsMax, outboxBytes / (double)settings.OutboxBytesMax);
+            if (waiting.Count == 0) return fullness;
+            return Math.Max(fullness, Math.Max(waiting.Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
+        }
+    }
 
     public void Add(WaitingRecord record)
     {
         waiting.Enqueue(record);
-        bytes += record.Bytes;
+        Account(record, 1);
     }
 
-    public void RemoveOldest() => bytes -= waiting.Dequeue().Bytes;
+    public void RemoveOldest() => Account(waiting.Dequeue(), -1);
 
     /// <summary>Discards the buffered records. The shard's next owner reads them again.</summary>
     public void Clear()
     {
-        waiting.Clear();
-        bytes = 0;
+        while (waiting.Count > 0) RemoveOldest();
+    }
+
+    private void Account(WaitingRecord record, int sign)
+    {
+        bytes += sign * record.Bytes;
+        stationEvents += sign * record.Stations.Count;
+        if (record.Kind == ArrivalKind.ForwardedEvents) forwardedCount += sign;
     }
 }

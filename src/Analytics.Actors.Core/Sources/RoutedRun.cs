@@ -13,9 +13,6 @@ namespace Analytics.Actors.Core.Sources;
 /// </summary>
 internal sealed class RoutedRun
 {
-    /// <summary>A partition with more unread offsets has a backlog.</summary>
-    public const long BacklogOffsets = 10_000;
-
     private readonly RoutedRecord routed = new();
     private readonly List<(RecordChunk Chunk, int Records)> chunks = [];
     private readonly List<(long Offset, Origin Origin)> outputs = [];
@@ -58,9 +55,6 @@ internal sealed class RoutedRun
 
     /// <summary>The number of offsets that followed the run in the log when it was read.</summary>
     public long Behind { get; private set; }
-
-    /// <summary>True if so many records are unread that new records of other partitions should have priority.</summary>
-    public bool HasBacklog => Behind > BacklogOffsets;
 
     /// <summary>The records that are outputs of a pipeline, with their origins. Every shard records these origins, even without an event.</summary>
     public IReadOnlyList<(long Offset, Origin Origin)> Outputs => outputs;

@@ -55,23 +55,8 @@ internal sealed class WarmingPartitions(PipelineConfiguration pipeline)
 
     private HashSet<string> FindWaiting()
     {
-        inputs ??= [.. pipeline.Modules.Values.Where(module => module.Enabled).Select(InputsOf)];
+        inputs ??= [.. pipeline.Modules.Values.Where(module => module.Enabled).Select(module => pipeline.UpstreamSources(module.Topics))];
         var warming = untilOffsets.Keys.Select(partition => partition.Topic).ToHashSet(StringComparer.Ordinal);
         return inputs.Where(topics => topics.Overlaps(warming)).SelectMany(topics => topics).ToHashSet(StringComparer.Ordinal);
-    }
-
-    private HashSet<string> InputsOf(ModuleConfiguration module)
-    {
-        var (sources, seen, pending) = (new HashSet<string>(StringComparer.Ordinal), new HashSet<string>(module.Topics), new Stack<string>(module.Topics));
-        while (pending.TryPop(out var name))
-        {
-            var topic = pipeline.Topics[name];
-            sources.Add(topic.SourceName);
-            if (topic.Lookup is { } lookup && pipeline.DeviceWindows[lookup.WindowName].Source is { } entries) sources.Add(entries);
-            if (topic.OutputOf is not { } producer || !pipeline.Modules[producer].Enabled) continue;
-            foreach (var input in pipeline.Modules[producer].Topics.Where(seen.Add)) pending.Push(input);
-        }
-
-        return sources;
     }
 }

@@ -308,7 +308,7 @@ internal sealed partial class Station : ICallOwner
         intervals.Resume(this);
         LimitTimers(nowMs);
         calls.Resume(this, nowMs);
-        if (Context.SpanModules.Count > 0) spans.Call(this, nowMs, nowMs);
+        if (Context.SpanModules.Length > 0) spans.Call(this, nowMs, nowMs);
         calls.Advance(this, nowMs);
         if (!IsDeviceOnly && !HasOnlyModuleState) intervals.Start(this, isWarm, nowMs);
         calls.Start(this, nowMs);
@@ -318,7 +318,7 @@ internal sealed partial class Station : ICallOwner
     internal void ClockSetBack(long nowMs)
     {
         LimitTimers(nowMs);
-        if (Context.SpanModules.Count > 0) spans.Call(this, nowMs, nowMs);
+        if (Context.SpanModules.Length > 0) spans.Call(this, nowMs, nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -359,6 +359,7 @@ internal sealed partial class Station : ICallOwner
         var window = windows.Of(this, output);
         var change = windows.Apply(this, window, part, nowMs);
         if (change.Changed) Context.Outputs.ReportStored(Id, output.Name);
+        periods.Note(this, window);
         NoteApplied(window, part, change, nowMs);
         items[0] = default;
         return change.Changed;

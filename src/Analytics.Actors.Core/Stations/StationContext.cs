@@ -9,7 +9,7 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>A module that runs per event-time window, with its input topics and the windows that collect their entries.</summary>
-internal sealed record SpanModule(ModuleConfiguration Module, IReadOnlyList<(string Topic, string Window)> Topics);
+internal sealed record SpanModule(ModuleConfiguration Module, (string Topic, string Window)[] Topics);
 
 /// <summary>
 /// The dependencies that all stations of one shard share. A node can hold a million stations, so each station keeps one reference to this
@@ -38,7 +38,7 @@ internal sealed class StationContext
         Modules = pipeline.Modules.Values.Where(module => module.Enabled).ToDictionary(module => module.Name, StringComparer.Ordinal);
         SpanModules = Modules.Values.Where(module => module.Span is not null).Select(module => new SpanModule(
             module, [.. module.SpanTopics.Select(topic => (topic, PipelineRules.SpanName(topic, module.Name)))
-                .Where(topic => pipeline.Spans.ContainsKey(topic.Item2))])).ToList();
+                .Where(topic => pipeline.Spans.ContainsKey(topic.Item2))])).ToArray();
         IntervalModules = Modules.Values.Where(module => module.IntervalMs is not null).ToList();
         ForecastModules = [.. Modules.Values.Where(module => module.Forecast is not null)];
         Scores = new ShardScores(pipeline);
@@ -67,7 +67,7 @@ internal sealed class StationContext
     public ShardScores Scores { get; }
 
     /// <summary>The modules that are called for spans of event time.</summary>
-    internal IReadOnlyList<SpanModule> SpanModules { get; }
+    internal SpanModule[] SpanModules { get; }
 
     /// <summary>Locates the field in which stations report their time zone; null if none is configured.</summary>
     internal FieldLocator? ZoneField { get; }

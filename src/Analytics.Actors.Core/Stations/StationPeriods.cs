@@ -2,7 +2,6 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Stations;
@@ -19,7 +18,7 @@ internal struct StationPeriods()
     /// <summary>Includes the due time of a window that has changed.</summary>
     public void Note(Station station, TopicWindow window) => DueMs = Math.Min(DueMs, window switch
     {
-        SampleWindow sampled => sampled.CloseDueMs(station.Context.Progress.ReadableSinceMs),
+        SampleWindow sampled => sampled.CloseDueMs,
         DeviceWindow device => device.DueMs,
         _ => DueTimes.Never,
     });
@@ -40,11 +39,11 @@ internal struct StationPeriods()
         List<SampleWindow>? closed = null;
         foreach (var window in station.Windows.All)
         {
-            // Consumer lag is not inactivity: everything that the station could have sent by then must have been read.
-            if (window is not SampleWindow sampled || sampled.CloseDueMs(progress.ReadableSinceMs) is var dueMs && dueMs > nowMs) continue;
-            if (!progress.HasRead(window.Topic.Name, dueMs - SpanWindow.IdleMs)) continue;
+            if (window is not SampleWindow sampled || sampled.CloseDueMs > nowMs) continue;
+            var idleClockMs = progress.IdleClockMs(window.Topic.Name, nowMs);
+            if (sampled.CloseDueMs > idleClockMs) continue;
             outputs.Raise(new TimerFired(outputs.Shard, "period", station.Id));
-            sampled.CloseIdle(progress.ReadableSinceMs, nowMs);
+            sampled.CloseIdle(idleClockMs);
             (closed ??= []).Add(sampled);
         }
 

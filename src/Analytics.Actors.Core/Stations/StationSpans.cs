@@ -9,9 +9,6 @@ namespace Analytics.Actors.Core.Stations;
 /// <summary>Triggers a station's modules for tumbling event-time windows (spans), once per window when it closes for this station.</summary>
 internal struct StationSpans()
 {
-    // Timers come in time. One that is later than this tells that the node stood still, and read nothing either.
-    private const long StallMs = 500;
-
     // How often it is looked whether all has been read that was sent before.
     private const long ReadAgainMs = 1_000;
 
@@ -23,8 +20,7 @@ internal struct StationSpans()
     /// <summary>Has the windows of spans gather what a part has brought to that of its topic.</summary>
     public void Gather(Station station, WindowContext source, in StationEvent part, long nowMs)
     {
-        // Without a timer nobody would look again.
-        var calls = DueMs == DueTimes.Never;
+        var isChanged = false;
         for (var index = 0; index < source.Spans.Length; index++)
         {
             var window = (SpanWindow)station.WindowOf(source.Spans[index]);
@@ -35,11 +31,11 @@ internal struct StationSpans()
             var change = station.Apply(window, part, nowMs);
             (context.FastReader, context.SpanEntries.FastReader) = (null, null);
             station.Reject(part, change.Rejected, nowMs);
-            calls |= window.IsCallDue;
+            isChanged |= change.Changed;
         }
 
-        // A clock that has been set back by new entries is looked at when its timer comes.
-        if (calls) Call(station, part.TimestampMs, nowMs);
+        // Any entry can bring the timer forward: it may open a shorter span, or advance the watermark faster than the clock.
+        if (isChanged) Call(station, part.TimestampMs, nowMs);
     }
 
     public void TimePassed(Station station, long nowMs)
@@ -47,16 +43,6 @@ internal struct StationSpans()
         if (DueMs > nowMs) return;
         var outputs = station.Context.Outputs;
         outputs.Raise(new TimerFired(outputs.Shard, "window", station.Id));
-        if (nowMs - DueMs > StallMs)
-        {
-            foreach (var window in station.Windows.All)
-            {
-                if (window is not SpanWindow span) continue;
-                span.AddPause(nowMs - DueMs);
-                station.Touch(window);
-            }
-        }
-
         Call(station, nowMs, nowMs);
     }
 
@@ -90,10 +76,8 @@ internal struct StationSpans()
         }
 
         var overMs = oldest is { } span ? CloseTimeMs(station, called, span.EndMs) : DueTimes.Never;
-        // By its clock alone a station's span is over only where all has been read that it had sent until that clock came there.
-        if (overMs <= nowMs && overMs != long.MinValue
-            && !called.Topics.All(topic => station.Context.Progress.HasRead(topic.Topic, overMs - SpanWindow.IdleMs)))
-            overMs = nowMs + ReadAgainMs;
+        // Consumer lag and outages are not inactivity.
+        if (overMs <= nowMs && overMs != long.MinValue && overMs > IdleClockMs(station, called, nowMs)) overMs = nowMs + ReadAgainMs;
         if (overMs <= nowMs)
         {
             CallFor(station, called, oldest!.Value.StartMs, oldest.Value.EndMs, recordMs, nowMs);
@@ -104,6 +88,9 @@ internal struct StationSpans()
         return false;
     }
 
+    private static long IdleClockMs(Station station, SpanModule called, long nowMs) =>
+        called.Topics.Min(topic => station.Context.Progress.IdleClockMs(topic.Topic, nowMs));
+
     // Returns when event time will pass the window's end plus its allowed lateness in all topics, if no more records arrive.
     private static long CloseTimeMs(Station station, SpanModule called, long endMs)
     {
@@ -111,7 +98,7 @@ internal struct StationSpans()
         foreach (var (_, name) in called.Topics)
         {
             if (station.FindWindow(name) is SpanWindow { IsEmpty: false } window)
-                overMs = Math.Max(overMs, window.ReachesAtMs(endMs + called.Module.Span!.LatenessMs, station.Context.Progress.ReadableSinceMs));
+                overMs = Math.Max(overMs, window.ReachesAtMs(endMs + called.Module.Span!.LatenessMs));
         }
 
         return overMs;
@@ -121,7 +108,7 @@ internal struct StationSpans()
     {
         var isLive = false;
         foreach (var (_, name) in called.Topics) isLive |= station.FindWindow(name) is SpanWindow window && window.HasLiveEntries(startMs);
-        var pinned = new CapturedTopic[called.Topics.Count];
+        var pinned = new CapturedTopic[called.Topics.Length];
         var revision = 0;
         for (var index = 0; index < pinned.Length; index++)
         {

@@ -17,7 +17,7 @@ internal sealed class BoundsChecker(Cluster cluster)
     // A commit that was on its way when the faults ended, and the pauses after its failure, are over by then.
     private const int CheckpointWithinMs = 8_000;
 
-    private readonly Dictionary<(object Receiver, TopicPartition Source), (int Count, long LastMs)> readWhileFull = [];
+    private readonly Dictionary<(object Receiver, TopicPartition Source), (int Count, long LastMs, long Progress)> readWhileFull = [];
     private readonly Dictionary<(string Station, long Trigger), int> deaths = [];
     private readonly Dictionary<(string Process, ShardId Shard, Epoch Epoch), long> dirtySince = [];
 
@@ -44,10 +44,13 @@ internal sealed class BoundsChecker(Cluster cluster)
             return;
         }
 
+        // A shard that refills its freed capacity at once is always full, so the count restarts when a shard advances.
+        var progress = readers.Sum(shard => shard.PositionOf(run.Partition) ?? 0);
+        var (count, lastMs, earlierProgress) = readWhileFull.GetValueOrDefault(key);
+        if (progress != earlierProgress) count = 0;
         // The hub passes on its whole buffer at once, so the runs of one moment count as one.
-        var (count, lastMs) = readWhileFull.GetValueOrDefault(key);
         if (lastMs == cluster.World.NowMs) return;
-        readWhileFull[key] = (++count, cluster.World.NowMs);
+        readWhileFull[key] = (++count, cluster.World.NowMs, progress);
         if (count == ReadsWhileFullMax + 1)
             report(new Finding($"{process.Name}: all readers of {run.Partition} are full, and {count} runs of it were fetched", $"{run.Partition}"));
     }

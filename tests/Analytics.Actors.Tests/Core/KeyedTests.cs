@@ -143,7 +143,7 @@ public class KeyedTests
     }
 
     [Fact]
-    public void A_shard_that_has_enough_in_hand_reads_none_of_its_partitions()
+    public void A_full_shard_pauses_a_partition_once_a_run_of_it_waits()
     {
         var settings = Settings(isKeyed: true) with { CallsMax = 1 };
         var core = new NodeCore(new NodeSettings { Shards = settings });
@@ -158,6 +158,9 @@ public class KeyedTests
         foreach (var load in effects.OfType<LoadStations>().ToList()) core.Handle(new StationsLoaded(load, []), 0, effects);
         core.Settle(0, effects);
         shard.IsFull.ShouldBeTrue();
+        core.Handle(sources.Read(Record(1, SmallPipelines.Values(2, StationOf(0)))), 0, effects);
+        core.Settle(0, effects);
+        shard.PositionOf(new TopicPartition("METERS", 0)).ShouldBe(1);
         effects.OfType<PauseSource>().ShouldBe([new PauseSource(new TopicPartition("METERS", 0), FetchStream.Front, true)]);
     }
 
@@ -192,7 +195,8 @@ public class KeyedTests
         var shard = Start(core, settings, effects, out var sources);
         core.Handle(sources.Read([.. Enumerable.Range(0, 20).Select(offset => Record(offset, SmallPipelines.Values(offset, StationOf(1), StationOf(2))))]),
             0, effects);
-        shard.IsFull.ShouldBeTrue();
+        shard.Fullness.ShouldBeGreaterThanOrEqualTo(0.5);
+        shard.PositionOf(new TopicPartition("METERS", 0)).ShouldNotBeNull().ShouldBeLessThan(20);
         shard.IsUrgent.ShouldBeTrue();
         shard.Outputs.Outbox.Bytes.ShouldBe(0);
         shard.TakeCheckpoint(release: false, 0).OutboxAdded.Select(entry => entry.Destination.Topic).Distinct()

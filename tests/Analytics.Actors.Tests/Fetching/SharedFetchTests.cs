@@ -173,8 +173,13 @@ public sealed class SharedFetchTests
 
         public override long? PositionIn(SourceOpening opening) => Position;
 
-        public override bool IsReady(SourceOpening opening, bool hasBacklog) => Allowance > 0;
+        public override bool IsReady(SourceOpening opening) => Allowance > 0;
 
-        public override void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects) => (Position, Allowance) = (run.To, Allowance - 1);
+        public override bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
+        {
+            Position = run.To;
+            Allowance--;
+            return true;
+        }
     }
 }

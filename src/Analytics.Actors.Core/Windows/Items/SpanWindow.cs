@@ -12,7 +12,7 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// <summary>
 /// Collects the entries of one topic into spans, the tumbling event-time windows for which a module is called. Each station has its own watermark,
 /// which is the time of its newest entry and advances with processing time while the station is idle. Spans therefore close correctly for a station
-/// that lags and for history that is read again. The watermark does not advance while the node itself is stalled.
+/// that lags and for history that is read again.
 /// </summary>
 /// <remarks>A span never reopens after its module call. A late entry is either kept for a correction or rejected. Spans never overlap, and all topics
 /// of the module use the same spans. A span keeps its original length when the configured length changes.</remarks>
@@ -65,15 +65,8 @@ internal sealed class SpanWindow : TopicWindow
         ? (span.StartMs, span.EndMs, correctionDueMs)
         : null;
 
-    /// <summary>True if the entries have moved the watermark past a span's end, or if a correction is pending.</summary>
-    public bool IsCallDue => newestMs - Configuration.LatenessMs >= oldestEndMs || correctionDueMs < long.MaxValue;
-
-    /// <summary>When the station's clock will show this time if nothing comes; a time in the past where it has shown it.</summary>
-    /// <param name="sinceMs">Since when what it sends can come.</param>
-    public long ReachesAtMs(long timeMs, long sinceMs) => timeMs <= newestMs ? long.MinValue : Math.Max(arrivedMs, sinceMs) + IdleMs + (timeMs - newestMs);
-
-    /// <summary>Excludes a period in which no records could arrive from the station's idle time.</summary>
-    public void AddPause(long ms) => arrivedMs += ms;
+    /// <summary>Returns when the watermark reaches this time if no entry arrives, or <see cref="long.MinValue"/> if an entry has reached it.</summary>
+    public long ReachesAtMs(long timeMs) => timeMs <= newestMs ? long.MinValue : arrivedMs + IdleMs + (timeMs - newestMs);
 
     /// <summary>True if the span has an entry that is not from a warm record. The module is called only for such spans.</summary>
     public bool HasLiveEntries(long startMs) => Find(startMs) is { IsWarm: false } span && span.StartMs == startMs;

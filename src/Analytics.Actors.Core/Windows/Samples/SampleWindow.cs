@@ -96,13 +96,10 @@ internal sealed class SampleWindow : TopicWindow
     }
 
     /// <summary>When the next period closes if no sample arrives, or <see cref="DueTimes.Never"/>.</summary>
-    /// <param name="sinceMs">The earliest time from which inactivity counts.</param>
-    public long CloseDueMs(long sinceMs) =>
-        IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : Math.Max(arrivedMs, sinceMs) + SpanWindow.IdleMs + IdleWaitMs;
+    public long CloseDueMs => IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : arrivedMs + SpanWindow.IdleMs + IdleWaitMs;
 
-    /// <summary>Closes the periods that are due because the station is idle.</summary>
-    public void CloseIdle(long sinceMs, long nowMs) =>
-        CloseUntil(Math.Min(ClosableUntilMs, newestMs + nowMs - Math.Max(arrivedMs, sinceMs) - SpanWindow.IdleMs));
+    /// <summary>Closes the periods that are due because the station has been idle until this time.</summary>
+    public void CloseIdle(long idleUntilMs) => CloseUntil(Math.Min(ClosableUntilMs, newestMs + idleUntilMs - arrivedMs - SpanWindow.IdleMs));
 
     public override bool Expire(long nowMs)
     {

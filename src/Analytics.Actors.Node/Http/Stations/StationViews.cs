@@ -141,10 +141,9 @@ internal static class StationViews
     public static CapturedStation? Capture(Shard? shard, string id)
     {
         if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
-        var idleSinceMs = station.Context.Progress.ReadableSinceMs;
         return new CapturedStation(
             id, shard.Id, shard.Epoch, true, station.IsPaused, station.OpenCalls, shard.Outputs.Recent.Of(id, OutcomesShown),
-            [.. station.Windows.Values.Where(window => window is not DeviceWindow).Select(window => Snapshot(window, idleSinceMs))], Globals(shard))
+            [.. station.Windows.Values.Where(window => window is not DeviceWindow).Select(Capture)], Globals(shard))
         {
             IsDeviceOnly = station.IsDeviceOnly,
             DeviceEntries = DeviceViews.Capture(id, station.Windows.Values),
@@ -338,9 +337,9 @@ internal static class StationViews
         return module.RequiresAny && missing.Count < module.RequiredTopics.Count ? [] : missing;
     }
 
-    private static OpenPeriod FirstPeriodOf(SampleWindow window, long idleSinceMs)
+    private static OpenPeriod FirstPeriodOf(SampleWindow window)
     {
-        var (periods, dueMs) = (new Periods(window.Context.Axis), window.CloseDueMs(idleSinceMs));
+        var (periods, dueMs) = (new Periods(window.Context.Axis), window.CloseDueMs);
         return new OpenPeriod(periods.StartOf(periods.IndexOf(window.ClosedUntilMs) + 1), dueMs == DueTimes.Never ? null : dueMs);
     }
 
@@ -349,17 +348,14 @@ internal static class StationViews
     private static List<CapturedWindow> Globals(Shard shard) => shard.Globals.Values.Select(Capture).ToList();
 
     /// <summary>A window as it is; one that cannot be shaped says why.</summary>
-    public static CapturedWindow Capture(TopicWindow window) => Snapshot(window, 0);
-
-    /// <param name="idleSinceMs">The earliest time from which the station's inactivity counts.</param>
-    private static CapturedWindow Snapshot(TopicWindow window, long idleSinceMs)
+    public static CapturedWindow Capture(TopicWindow window)
     {
         var captured = new CapturedWindow(window.Topic.Name, window.IsEmpty, window.SizeBytes, window.NewestTimeMs, null, null)
         {
             ArrivedMs = window.LastRecordMs > 0 ? window.LastRecordMs : null,
             IsSkipped = window.WasLastSkipped,
             Lacking = (window as GridWindow)?.MissingSeries,
-            FirstPeriod = window is SampleWindow { IsEmpty: false, HasInput: false } sampled ? FirstPeriodOf(sampled, idleSinceMs) : null,
+            FirstPeriod = window is SampleWindow { IsEmpty: false, HasInput: false } sampled ? FirstPeriodOf(sampled) : null,
         };
         try
         {
