@@ -6,23 +6,21 @@ namespace Analytics.Actors.Simulation;
 /// <summary>
 /// The command line of the simulator. <c>--seeds N</c> runs seeds. <c>--torture</c> grows a cluster from 1 to 6 nodes and shrinks it again.
 /// <c>--bugs [N]</c> checks that the simulator finds all planted bugs, or a fixed sample of N bugs. <c>--sample K</c> selects another sample.
-/// <c>--telemetry</c> selects the telemetry workload, or the planted bugs that use it. <c>--forecasts</c> does the same for the forecast workload.
-/// <c>--warm</c> and <c>--handlers</c> do the same for the warm workload and the batch handler workload.
+/// An option such as <c>--telemetry</c> selects one <see cref="WorkloadKind"/>, or the planted bugs that use it.
 /// Exit codes: 0 success, 2 bad arguments, 3 crash, 4 wrong data, 5 no progress.
 /// </summary>
 internal static class CommandLine
 {
-    private const string Usage =
-        "--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] [--telemetry | --forecasts | --warm | --handlers] [--all] "
-            + "| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] [--telemetry | --forecasts | --warm | --handlers] "
-            + "[--seeds N] [--seed S] [--nodes K]";
+    private const string Workloads = "[--telemetry | --forecasts | --warm | --handlers | --liveness]";
+
+    private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
+        + $"| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] {Workloads} [--seeds N] [--seed S] [--nodes K]";
 
     // Every so many seeds are run twice: the trace must be the same.
     private const int RepeatEvery = 50;
 
-    // One seed in this many also runs the telemetry workload, another one the forecast workload, a third the warm workload, and a fourth the
-    // batch handler workload.
-    private const int TelemetryEvery = 6;
+    // Each of the other workloads runs for one seed in this many, in addition to the standard workload.
+    private const int WorkloadEvery = 6;
 
     public static int Run(string[] args)
     {
@@ -82,10 +80,7 @@ internal static class CommandLine
         Console.WriteLine(Drawn(failed));
         foreach (var finding in failed.Findings.Take(10)) Console.WriteLine("  " + finding.Text);
         if (failed.Findings.Count > 10) Console.WriteLine($"  and {failed.Findings.Count - 10} more");
-        var failing = options.MakeBug() with
-        {
-            UsesTelemetry = failed.UsesTelemetry, UsesForecasts = failed.UsesForecasts, UsesWarm = failed.UsesWarm, UsesHandlers = failed.UsesHandlers,
-        };
+        var failing = options.MakeBug() with { Workload = failed.Workload };
         var again = Simulator.Run(failed.Seed, failing, options.Nodes, keepsHistory: true);
         if (again.TraceHash != failed.TraceHash) Console.WriteLine($"  a second run took another course: its trace is {again.TraceHash:x16}");
         var concerns = failed.Findings.Count > 0 ? failed.Findings[0].Concerns : [];
@@ -98,8 +93,7 @@ internal static class CommandLine
         Console.WriteLine(
             $"repeat: dotnet run -c Release --project tests/Analytics.Actors.Simulation -- --seeds 1 "
                 + $"--seed {failed.Seed}{(options.Nodes is { } nodes ? $" --nodes {nodes}" : "")}{(options.Bug is { } bug ? $" --bug {bug}" : "")}"
-                + (failed.UsesTelemetry ? " --telemetry" : failed.UsesForecasts ? " --forecasts" : failed.UsesWarm ? " --warm"
-                    : failed.UsesHandlers ? " --handlers" : ""));
+                + (failed.Workload == WorkloadKind.Standard ? "" : $" --{failed.Workload.ToString().ToLowerInvariant()}"));
         return (int)failed.Verdict;
     }
 
@@ -122,8 +116,7 @@ internal static class CommandLine
     // Every planted bug has to be found; how many seeds that takes is the simulator's own measure.
     private static int Hunt(Options options)
     {
-        var all = options.UsesTelemetry ? TelemetryBugs.All : options.UsesForecasts ? ForecastBugs.All : options.UsesWarm ? WarmBugs.All
-            : options.UsesHandlers ? HandlerBugs.All : PlantedBugs.All;
+        var all = PlantedBugs.All.Where(make => options.Workload is null || make().Workload == options.Workload).ToList();
         var hunted = all.ToList();
         if (options.BugCount is { } count && count < all.Count)
         {
@@ -170,7 +163,7 @@ internal static class CommandLine
         {
             Last = result;
             seeds.Add(result.Seed);
-            if (result.UsesTelemetry) telemetryRuns++;
+            if (result.Workload == WorkloadKind.Telemetry) telemetryRuns++;
             seconds.Add(took.TotalSeconds);
             parts += result.Checkers.EventsApplied;
             sentOn += result.Checkers.EventsForwarded;
@@ -206,23 +199,16 @@ internal static class CommandLine
         public int? BugCount { get; private init; }
         public int Sample { get; private init; }
         public bool ShowsAll { get; private init; }
-        public bool UsesTelemetry { get; private init; }
-        public bool UsesForecasts { get; private init; }
-        public bool UsesWarm { get; private init; }
-        public bool UsesHandlers { get; private init; }
+        public WorkloadKind? Workload { get; private init; }
 
         public PlantedBug MakeBug() => Bug is null ? PlantedBug.None : PlantedBugs.Find(Bug)!();
 
         /// <summary>Returns the bug of each run of a seed. The bug also selects the workload.</summary>
         public IEnumerable<Func<PlantedBug>> RunsOf(int seed)
         {
-            var isStandard = !UsesTelemetry && !UsesForecasts && !UsesWarm && !UsesHandlers;
-            var turn = isStandard && Bug is null ? seed % TelemetryEvery : -1;
-            if (isStandard) yield return MakeBug;
-            if (UsesTelemetry || turn == 0) yield return () => MakeBug() with { UsesTelemetry = true };
-            if (UsesForecasts || turn == TelemetryEvery / 2) yield return () => MakeBug() with { UsesForecasts = true };
-            if (UsesWarm || turn == 1) yield return () => MakeBug() with { UsesWarm = true };
-            if (UsesHandlers || turn == 2) yield return () => MakeBug() with { UsesHandlers = true };
+            yield return Workload is { } selected ? () => MakeBug() with { Workload = selected } : MakeBug;
+            var additional = (WorkloadKind)((seed % WorkloadEvery) + 1);
+            if (Workload is null && Bug is null && Enum.IsDefined(additional)) yield return () => PlantedBug.None with { Workload = additional };
         }
 
         public static Options Read(string[] args)
@@ -243,10 +229,8 @@ internal static class CommandLine
                     "--minutes" => options with { Minutes = Number(1) },
                     "--sample" => options with { Sample = Number(0) },
                     "--torture" => options with { Tortures = true },
-                    "--telemetry" => options with { UsesTelemetry = true },
-                    "--forecasts" => options with { UsesForecasts = true },
-                    "--warm" => options with { UsesWarm = true },
-                    "--handlers" => options with { UsesHandlers = true },
+                    "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" =>
+                        options with { Workload = Enum.Parse<WorkloadKind>(name[2..], ignoreCase: true) },
                     "--all" => options with { ShowsAll = true },
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null
                         ? bug

@@ -4,19 +4,16 @@ using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Simulation;
 
+/// <summary>The records, pipeline and final checks of a run. The command line option of a workload is its name in lower case.</summary>
+internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness }
+
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
 
 /// <summary>The result of one seed.</summary>
 /// <param name="VirtualMs">The duration of the run in virtual time.</param>
 internal sealed record SimulationResult(
     int Seed, Verdict Verdict, IReadOnlyList<Finding> Findings, ulong TraceHash, Scenario Scenario, Faults Faults, Checkers Checkers,
-    IReadOnlyList<string> History, long VirtualMs)
-{
-    public bool UsesTelemetry { get; init; }
-    public bool UsesForecasts { get; init; }
-    public bool UsesWarm { get; init; }
-    public bool UsesHandlers { get; init; }
-}
+    IReadOnlyList<string> History, long VirtualMs, WorkloadKind Workload);
 
 /// <summary>Runs one seed: a phase with faults, then a healing phase in which the cluster must become idle with all invariants intact.</summary>
 internal static class Simulator
@@ -27,12 +24,18 @@ internal static class Simulator
     // One seed in this many has no faults.
     private const int CalmEvery = 24;
 
-    public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory = false)
+    public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory = false) => bug.Workload switch
     {
-        if (bug.UsesTelemetry) return TelemetrySimulator.Run(seed, bug, nodes, keepsHistory);
-        if (bug.UsesForecasts) return ForecastSimulator.Run(seed, bug, nodes, keepsHistory);
-        if (bug.UsesWarm) return WarmSimulator.Run(seed, bug, nodes, keepsHistory);
-        if (bug.UsesHandlers) return HandlerSimulator.Run(seed, bug, nodes, keepsHistory);
+        WorkloadKind.Telemetry => TelemetrySimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Warm => WarmSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Handlers => HandlerSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Forecasts => ForecastSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Liveness => LivenessSimulator.Run(seed, bug, nodes, keepsHistory),
+        _ => RunStandard(seed, bug, nodes, keepsHistory),
+    };
+
+    private static SimulationResult RunStandard(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
+    {
         var world = new World(seed, keepsHistory);
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
@@ -94,11 +97,7 @@ internal static class Simulator
         }
 
         return new SimulationResult(seed, verdict, cluster.Checkers.Findings, world.TraceHash, cluster.Scenario, faults, cluster.Checkers, world.History,
-            world.NowMs - World.StartMs)
-        {
-            UsesTelemetry = cluster.Bug.UsesTelemetry, UsesForecasts = cluster.Bug.UsesForecasts, UsesWarm = cluster.Bug.UsesWarm,
-            UsesHandlers = cluster.Bug.UsesHandlers,
-        };
+            world.NowMs - World.StartMs, cluster.Bug.Workload);
     }
 
     internal static readonly Dictionary<string, int> PartitionCounts = new() { [Workload.FirstOutput] = 2, [Workload.SecondOutput] = 1,

@@ -35,7 +35,7 @@ internal sealed class SimulatedExecutor
             UrgentIntervalMinMs = scenario.UrgentIntervalMs / 2,
             ReleaseLimitMs = scenario.ReleaseLimitMs,
             Executors = cluster.Bug.IsolatesPerExecutor ? 1 : count,
-            Fetching = scenario.Fetching,
+            Fetching = cluster.Bug.OnExecutorLimits(scenario.Fetching),
         });
     }
 

@@ -14,6 +14,9 @@ internal sealed class SimulatedModules(Cluster cluster)
     /// <summary>What the value of a record begins with whose call kills the process.</summary>
     public const string Poison = "kill";
 
+    /// <summary>Occurs when a call begins.</summary>
+    public event Action<ModuleCall>? Called;
+
     private World World => cluster.World;
 
     public void Call(SimulatedProcess process, ModuleCall call)
@@ -21,6 +24,7 @@ internal sealed class SimulatedModules(Cluster cluster)
         var faults = cluster.Faults;
         var saw = InputText(call);
         cluster.Checkers.CallBegins(process, call);
+        Called?.Invoke(call);
         var isHandler = call.Module.HandlerOf is not null;
         if (isHandler ? saw.Contains(HandlerWorkload.Poison, StringComparison.Ordinal)
             : call.Module.Name == Workload.First && saw.Contains($"\"{Poison}", StringComparison.Ordinal))
@@ -49,6 +53,7 @@ internal sealed class SimulatedModules(Cluster cluster)
 
     /// <summary>What the module makes of this input, always.</summary>
     public static CallOutcome ResultOf(ModuleCall call) =>
+        call.Module.Name == LivenessWorkload.Level ? new(CallOutcomeKind.Result, """{"kw":1}"""u8.ToArray(), "") :
         call.Module.Forecast is not null ? new(CallOutcomeKind.Result, ForecastWorkload.ResultOf(call.Input), "") :
         new(CallOutcomeKind.Result, JsonSerializer.SerializeToUtf8Bytes(new Dictionary<string, string> { [call.Module.Name + "_saw"] = InputText(call) }), "")
         {
@@ -59,6 +64,7 @@ internal sealed class SimulatedModules(Cluster cluster)
     private void Complete(SimulatedProcess process, ModuleCall call, CallOutcome outcome)
     {
         var takesMs = World.Chance(cluster.Faults.CallSlow) ? World.Between(100, 3_000) : World.Between(1, 40);
+        if (call.Module.Name == LivenessWorkload.Bulk) takesMs += LivenessWorkload.BulkCallMs;
         if (takesMs > call.Module.CallTimeoutMs) cluster.Checkers.MarkOverdue(call);
         World.After(takesMs, () =>
         {

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
@@ -116,12 +117,15 @@ internal sealed class SourceHost
 
     private void SeeEnds()
     {
-        var seen = new LogEndsSeen(cluster.Sources.ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.Log.End(partition)),
-            process.ClockMs);
+        // Like a real host, it reports the topics that the core asks for, even those that no shard reads.
+        var watched = SourceProgress.WatchedTopics(process.Settings.Pipeline).ToHashSet(StringComparer.Ordinal);
+        var ends = cluster.Log.Partitions.Where(partition => watched.Contains(partition.Topic))
+            .ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.Log.End(partition));
+        var seen = new LogEndsSeen(ends, process.ClockMs);
         World.After(World.Between(1, 100), () => process.Handle(seen));
         if (process.Hub.Streamed is not { Count: > 0 } streamed) return;
-        var ends = new StreamEndsSeen(streamed.ToDictionary(partition => partition, cluster.Log.End));
-        World.After(World.Between(1, 100), () => process.Hub.Handle(ends));
+        var streamEnds = new StreamEndsSeen(streamed.ToDictionary(partition => partition, cluster.Log.End));
+        World.After(World.Between(1, 100), () => process.Hub.Handle(streamEnds));
     }
 
     private void Open(TopicPartition partition)
@@ -141,7 +145,7 @@ internal sealed class SourceHost
                 + $"by {string.Join(" ", opened.Rules.Rules.Select(rules => $"{rules.Version} from {rules.FromOffset}"))}");
             // Like a real host, it passes on the partitions of a warm start together.
             unannounced.Add(opened);
-            if (cluster.Bug.UsesWarm && opening.Count > 0) return;
+            if (cluster.Bug.Workload == WorkloadKind.Warm && opening.Count > 0) return;
             var ready = unannounced.OrderBy(one => one.WarmUntil < 0).ToList();
             unannounced.Clear();
             foreach (var one in ready) process.Handle(new SourceOpened(one));
@@ -168,7 +172,7 @@ internal sealed class SourceHost
         var place = SourceIncarnation.Decide(facts) switch
         {
             IncarnationDecision.Continue(var same) => same,
-            IncarnationDecision.First(_, var incarnation) when cluster.Bug.UsesWarm =>
+            IncarnationDecision.First(_, var incarnation) when cluster.Bug.Workload == WorkloadKind.Warm =>
                 (state with { Incarnation = incarnation, Next = facts.Log.High, TopicId = facts.TopicId }).WithHistory(facts.Log.Low),
             IncarnationDecision.First(_, var incarnation) => state with { Incarnation = incarnation, Next = facts.Log.Low, TopicId = facts.TopicId },
             IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) => state with

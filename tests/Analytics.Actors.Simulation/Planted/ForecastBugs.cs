@@ -9,7 +9,8 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Planted bugs that break the rule that each forecast value is scored exactly once, or that misplace a forecast.</summary>
 internal static class ForecastBugs
 {
-    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesForecasts = true }))];
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } =
+        [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Forecasts }))];
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [

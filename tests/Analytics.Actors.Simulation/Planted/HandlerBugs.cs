@@ -12,7 +12,8 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Planted bugs that break the rules of batch handlers. They run with the batch handler workload.</summary>
 internal static class HandlerBugs
 {
-    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesHandlers = true }))];
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } =
+        [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Handlers }))];
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [

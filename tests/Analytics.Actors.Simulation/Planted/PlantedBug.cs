@@ -33,6 +33,9 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>Gives the fetch hub other limits than the checkers know.</summary>
     public Func<FetchLimits, FetchLimits> OnHubLimits { get; init; } = limits => limits;
 
+    /// <summary>Gives the executors other limits than the checkers know.</summary>
+    public Func<FetchLimits, FetchLimits> OnExecutorLimits { get; init; } = limits => limits;
+
     /// <summary>The buffer of a relay message is reused as soon as the message is decoded.</summary>
     public bool ReleasesFramesEarly { get; init; }
 
@@ -93,17 +96,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host immediately sends the entries that follow a rejected entry.</summary>
     public bool SendsAfterRefused { get; init; }
 
-    /// <summary>The run uses the telemetry workload instead of the standard workload.</summary>
-    public bool UsesTelemetry { get; init; }
-
-    /// <summary>The run uses the forecast workload instead of the standard workload.</summary>
-    public bool UsesForecasts { get; init; }
-
-    /// <summary>The run uses the warm workload instead of the standard workload.</summary>
-    public bool UsesWarm { get; init; }
-
-    /// <summary>The run uses the batch handler workload instead of the standard workload.</summary>
-    public bool UsesHandlers { get; init; }
+    /// <summary>The workload of the run.</summary>
+    public WorkloadKind Workload { get; init; }
 
     public static PlantedBug None => new("none", "");
 }

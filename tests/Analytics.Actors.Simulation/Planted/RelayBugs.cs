@@ -39,7 +39,7 @@ internal static class RelayBugs
         {
             OnHubEffects = effects => effects.RemoveAll(effect => effect is PauseSource { Pause: true }),
             // This workload has enough records per partition to keep a shard full.
-            UsesForecasts = true,
+            Workload = WorkloadKind.Forecasts,
         },
         () => new("every-node-fetches", "relay: a calm cluster fetches each record once")
         {

@@ -12,7 +12,8 @@ internal static class TelemetryBugs
 {
     private const string Lateness = "\"lateness\": \"5min\"";
 
-    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesTelemetry = true }))];
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } =
+        [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Telemetry }))];
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [

@@ -12,7 +12,8 @@ internal static class WarmBugs
 {
     private const string NoCall = "warm: a warm record calls no module";
 
-    public static IReadOnlyList<Func<PlantedBug>> All { get; } = [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { UsesWarm = true }))];
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } =
+        [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Warm }))];
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [

@@ -47,7 +47,7 @@ public class SimulatorTests
     [Fact]
     public void A_seed_of_the_telemetry_workload_is_reproducible()
     {
-        var telemetry = PlantedBug.None with { UsesTelemetry = true };
+        var telemetry = PlantedBug.None with { Workload = WorkloadKind.Telemetry };
         var first = Simulator.Run(2, telemetry, null);
         first.Findings.ShouldBeEmpty();
         Simulator.Run(2, telemetry, null, keepsHistory: true).TraceHash.ShouldBe(first.TraceHash);
