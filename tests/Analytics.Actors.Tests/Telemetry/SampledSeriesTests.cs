@@ -192,6 +192,19 @@ public class SampledSeriesTests
     }
 
     [Theory]
+    [InlineData("\"2025-11-03T01:00:00Z\"", "which is before the time of the item.")]
+    [InlineData("\"1925-11-02T23:00:00Z\"", "because the item's time is a placeholder or before 1970.")]
+    [InlineData("\"2925-11-02T23:00:00Z\"", "because the item's time is more than \"maxAhead\" in the future.")]
+    [InlineData("null", "because the item has no time.")]
+    public void A_delta_that_ends_before_its_start_is_rejected_with_the_origin_of_the_start(string start, string reason)
+    {
+        var node = Start(PipelineOf("""{ "from": "v", "kind": "delta", "until": "end" }"""));
+        node.Produce("T", $$"""{"stationId":"S","gun":1,"v":1,"t":{{start}},"end":"2025-11-03T00:00:00Z"}""");
+        node.Advance(600 * MinuteMs);
+        node.DeadLetters.ShouldHaveSingleItem().AsObject().Select(field => $"{field.Value}").ShouldContain(text => text.EndsWith(reason, StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void The_ttl_and_a_tombstone_delete_all_rows_of_the_window(bool isTombstone)

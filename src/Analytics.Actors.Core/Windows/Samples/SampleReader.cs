@@ -34,6 +34,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     private readonly FieldLocator? device = topic.Lookup is null ? null : new FieldLocator(topic.StationPaths);
     private Handover handover;
 
+    // Why the current item has the record's timestamp as its time. Null if it has its own time.
+    private string? replacedTime;
+
     // The last local time in the record, the instant that it was resolved to, and a hash of the first key with that time.
     private (long LocalMs, long UtcMs, uint Key)? resolved;
 
@@ -57,6 +60,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         Array.Clear(lists);
         if (!layout.Locator.TryLocate(item, found)) return ItemValidator.NotJson;
         var timeMs = recordMs;
+        replacedTime = "the item has no time";
         if (layout.TimeSlot >= 0 && ReadTime(item, found[layout.TimeSlot], recordMs, ref timeMs) is { } badTime) return badTime;
 
         handover = Handover.Read(found[layout.HandoverSlot].Of(item));
@@ -107,11 +111,13 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     private Rejection? ReadTime(ReadOnlySpan<byte> item, JsonSlice slice, long recordMs, ref long timeMs)
     {
         if (ItemValidator.ReadTime(item, slice, out var time) is { } invalid) return invalid;
+        if (slice.HasValue) replacedTime = time is null ? "the item's time is a placeholder or before 1970" : null;
         if (time is not { } own) return null;
         timeMs = own.IsUtc || times.Clock.IsFixed ? times.UtcOf(own) : ResolveLocal(item, own);
         if (!times.IsAhead(timeMs)) return null;
         times.WarnAhead(timeMs);
         timeMs = recordMs;
+        replacedTime = "the item's time is more than \"maxAhead\" in the future";
         return null;
     }
 
@@ -211,7 +217,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         var (firstMs, secondMs) = until.IsUtc ? (until.Ms, until.Ms) : times.Clock.ToUtcCandidates(until.Ms);
         var untilMs = firstMs >= timeMs ? firstMs : secondMs;
         lengthMs = untilMs - timeMs;
-        var problem = untilMs < timeMs ? "before the time of the item"
+        var problem = untilMs < timeMs
+            ? replacedTime is null ? "before the time of the item" : $"before the record's timestamp. That timestamp is the start, because {replacedTime}"
             : times.IsAhead(untilMs) ? "more than \"maxAhead\" in the future. Increase \"maxAhead\" to accept planned ends" : null;
         return problem is null ? null : new Rejection("bad-time", $"{column.Path} is {JsonText.Display(json)}, which is {problem}.");
     }
