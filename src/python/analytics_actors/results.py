@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import datetime
 import enum
 import json
 import math
@@ -11,6 +12,7 @@ from typing import Any, Callable, Dict, Iterable, Optional, Tuple
 
 from . import NoResult
 from .arrays import is_array, to_lists
+from .times import duration_to_text, has_numpy_times, numpy_times_to_text
 
 DEPTH_MAX = 64
 # The node shortens a reason further. This limit only keeps a huge text out of the pipe.
@@ -54,6 +56,8 @@ def _object(result: Any) -> Any:
 
 def _convert(value: Any) -> Any:
     """Values that json does not know. Those of numpy and pandas are known by what they can do: neither need be installed."""
+    if has_numpy_times(value):
+        return numpy_times_to_text(value)
     if is_array(value):
         return to_lists(value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
@@ -72,6 +76,8 @@ def _convert(value: Any) -> Any:
         return None
     if callable(getattr(value, "isoformat", None)):
         return value.isoformat()
+    if isinstance(value, datetime.timedelta):
+        return duration_to_text(value // datetime.timedelta(microseconds=1), 6)
     if type(value).__name__ == "Decimal":
         if not value.is_finite():
             return None

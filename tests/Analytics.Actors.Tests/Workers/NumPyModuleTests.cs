@@ -110,6 +110,42 @@ public sealed class NumPyModuleTests
     }
 
     [NumPyFact]
+    public async Task Returned_times_and_durations_have_the_same_text_in_every_unit()
+    {
+        var lines = await NumPy.RunAsync("""
+            import datetime
+            import numpy as np
+            from analytics_actors.results import to_json
+            def show(*values):
+                print(*sorted({to_json({"v": value}).decode()[5:-1] for value in values}))
+            units = ["h", "m", "15m", "s", "ms", "us", "ns"]
+            times = [np.array([["2025-05-01T08", "NaT"]], f"datetime64[{unit}]") for unit in units]
+            show(*times, *[time.astype(time.dtype.newbyteorder()) for time in times], *[np.ma.array(time[:, [0, 0]], mask=[[0, 1]]) for time in times])
+            show(*[time[0, 0] for time in times], np.array(times[-1][0, 0]), datetime.datetime(2025, 5, 1, 8))
+            show(*[np.datetime64("1970-01-01", unit) for unit in "YMWD"])
+            show(*[np.datetime64("1969-12-31T23:59:59.5", unit) for unit in ["ms", "us", "ns", "ps", "fs", "as"]])
+            show([np.datetime64("2025-05-01T08:00:00.000000001"), np.datetime64("12025-05-01T08"), np.datetime64("NaT"), np.timedelta64("NaT")])
+            show(*[np.timedelta64(25, "h").astype(f"timedelta64[{unit}]") for unit in units], datetime.timedelta(hours=25))
+            show([np.array([1500, -1], "timedelta64[ms]"), np.timedelta64(2, "W"), np.timedelta64(3, "M"), np.array([], "datetime64[ns]")])
+            show(np.array([(times[-1][0, 0], 1.5)], [("at", "datetime64[ns]"), ("kw", float)]))
+            show({times[-1][0, 0]: 1})
+            """);
+
+        lines.Split('\n').ShouldBe(
+        [
+            """[["2025-05-01T08:00:00",null]]""",
+            "\"2025-05-01T08:00:00\"",
+            "\"1970-01-01\"",
+            "\"1969-12-31T23:59:59.500000\"",
+            """["2025-05-01T08:00:00.000000001","12025-05-01T08:00:00",null,null]""",
+            "\"P1DT1H0M0S\"",
+            """[["P0DT0H0M1.5S","P-1DT23H59M59.999S"],"P14DT0H0M0S","P3M",[]]""",
+            """[["2025-05-01T08:00:00",1.5]]""",
+            """{"2025-05-01T08:00:00":1}""",
+        ]);
+    }
+
+    [NumPyFact]
     public async Task The_node_formats_returned_arrays_as_Python_would()
     {
         await using var folder = new ModuleFolder("""
