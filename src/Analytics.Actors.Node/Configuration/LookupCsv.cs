@@ -10,8 +10,9 @@ internal static partial class LookupCsv
     private const string Header = $"{LookupReader.IdField},{LookupReader.StationField}";
 
     /// <summary>Returns the entries in file order. Repeated rows, and devices with an empty station, are omitted.</summary>
+    /// <param name="warn">Receives a fragment for a configuration warning.</param>
     /// <exception cref="NotReadableException">A line is invalid. The message is a fragment for a configuration problem.</exception>
-    public static IEnumerable<(string Device, string Station, int Line)> Read(string text)
+    public static IEnumerable<(string Device, string Station, int Line)> Read(string text, Action<string>? warn = null)
     {
         using var rows = Rows(text).GetEnumerator();
         if (!rows.MoveNext()) throw Invalid(1, $"is empty. It must start with the header \"{Header}\"");
@@ -20,7 +21,8 @@ internal static partial class LookupCsv
         var seen = new Dictionary<string, (string Station, int Line)>(StringComparer.Ordinal);
         while (rows.MoveNext())
         {
-            var (line, values) = rows.Current;
+            var (line, _, values, mayHideRows) = rows.Current;
+            if (mayHideRows) warn?.Invoke(rows.Current.Doubt);
             // Concatenated files repeat their header.
             if (values.SequenceEqual(header, StringComparer.OrdinalIgnoreCase)) continue;
             if (values.Length <= Math.Max(idColumn, stationColumn) || values.Skip(header.Length).Any(value => value.Length > 0))
@@ -61,15 +63,15 @@ internal static partial class LookupCsv
             : id;
     }
 
-    private static IEnumerable<(int Line, string[] Values)> Rows(string text)
+    private static IEnumerable<CsvRow> Rows(string text)
     {
         var first = text.AsSpan().TrimStart(CsvText.Blank);
         var declared = CsvText.DeclaredSeparator(first[..(first.IndexOfAny('\r', '\n') is >= 0 and var end ? end : first.Length)].ToString());
-        return CsvText.Rows(new StringReader(text), declared ?? Separator(first)).Skip(declared is null ? 0 : 1);
+        return CsvText.Rows([text], declared ?? Separator(first)).Skip(declared is null ? 0 : 1);
     }
 
     // Returns the most frequent separator outside the quotes of the first line.
-    private static string Separator(ReadOnlySpan<char> text)
+    private static char Separator(ReadOnlySpan<char> text)
     {
         const string Separators = ",;\t";
         var (counts, isQuoted) = (new int[Separators.Length], false);
@@ -80,7 +82,7 @@ internal static partial class LookupCsv
             else if (!isQuoted && Separators.IndexOf(character, StringComparison.Ordinal) is >= 0 and var index) counts[index]++;
         }
 
-        return Separators.Substring(Array.IndexOf(counts, counts.Max()), 1);
+        return Separators[Array.IndexOf(counts, counts.Max())];
     }
 
     private static NotReadableException Invalid(int line, string rule) => new(line, 1, rule);

@@ -34,20 +34,20 @@ internal static class LookupFiles
 
             var (ofFile, ofPipeline) = (new ConfigurationProblems(path), new ConfigurationProblems(pipelineFile));
             if (!File.Exists(path)) ofPipeline.Add(key, file, $"must be the path of a CSV file, relative to the pipeline file, but {path} was not found");
-            else if (ConfigurationFile.ReadText(path, ofFile) is { } csv) Append(csv, end, ofFile);
+            else if (ConfigurationFile.ReadText(path, ofFile) is { } csv) Append(csv, end, ofFile, doubt => warnings?.Warn(key, file, doubt));
             problems.AddRange(ofPipeline.Errors.Concat(ofFile.Errors));
         }
 
         return problems.Count > problemCount ? null : copied == 0 ? text : result.Append(Encoding.UTF8.GetString(utf8.AsSpan(copied))).ToString();
 
-        void Append(string csv, int at, ConfigurationProblems ofFile)
+        void Append(string csv, int at, ConfigurationProblems ofFile, Action<string> warn)
         {
             result.Append(Encoding.UTF8.GetString(utf8, copied, at - copied)).Append(", \"entries\": {");
             copied = at;
             try
             {
                 var separator = "";
-                foreach (var (device, station, line) in LookupCsv.Read(csv))
+                foreach (var (device, station, line) in LookupCsv.Read(csv, warn))
                 {
                     var (name, value) = (JsonEncodedText.Encode(device).Value, JsonEncodedText.Encode(station).Value);
                     if (++entries > EntriesMax || (idBytes += name.Length + value.Length) > IdBytesMax)

@@ -17,8 +17,8 @@ internal static partial class JsonNormalizer
     public static string Normalize(string text, bool isSequence = false) => Normalize(text, isSequence, out _);
 
     /// <summary>Normalizes a sequence of values that arrives in chunks of whole lines. Each returned chunk ends between two values.</summary>
-    /// <exception cref="NotReadableException">The end of a string is ambiguous.</exception>
-    public static IEnumerable<string> NormalizeSequence(IEnumerable<string> chunks)
+    /// <exception cref="NotReadableException">The end of a string is ambiguous, or a value exceeds the limit.</exception>
+    public static IEnumerable<string> NormalizeSequence(IEnumerable<string> chunks, TextLimit limit)
     {
         var pending = new StringBuilder();
         var (lines, retryAt) = (0, 0L);
@@ -28,8 +28,9 @@ internal static partial class JsonNormalizer
             if (pending.Append(chunk).Length < retryAt) continue;
             var whole = NormalizePending(out var length)[..length];
             pending.Remove(0, length);
-            (lines, retryAt) = (lines + whole.AsSpan().Count('\n'), 2L * pending.Length);
+            (lines, retryAt) = (lines + whole.AsSpan().Count('\n'), Math.Min(2L * pending.Length, limit.BytesMax + 1L));
             yield return whole;
+            if (pending.Length > limit.BytesMax) throw new NotReadableException(lines + 1, 1, limit.Problem);
         }
 
         yield return NormalizePending(out _);

@@ -8,8 +8,8 @@ internal static class TextChunks
     // The first chunk determines the encoding. Later chunks stay below the size of the large object heap.
     private const int FirstBytes = 512 * 1024, ChunkBytes = 32 * 1024;
 
-    /// <exception cref="NotReadableException">The bytes are not text, or their encoding is uncertain.</exception>
-    public static IEnumerable<string> Read(Stream input, string? encoding)
+    /// <exception cref="NotReadableException">The bytes are not text, their encoding is uncertain, or a line exceeds the limit.</exception>
+    public static IEnumerable<string> Read(Stream input, string? encoding, TextLimit limit)
     {
         var buffer = new byte[FirstBytes];
         var end = input.ReadAtLeast(buffer, FirstBytes, throwOnEndOfStream: false);
@@ -32,8 +32,10 @@ internal static class TextChunks
             }
 
             if (isEnded) yield break;
-            var wanted = Math.Max(ChunkBytes, end);
-            if (buffer.Length < end + wanted) Array.Resize(ref buffer, checked(end + wanted));
+            var room = limit.BytesMax - (end - start);
+            if (room < 0) throw new NotReadableException(lines + 1, 1, limit.Problem);
+            var wanted = Math.Min(Math.Max(ChunkBytes, end), room + lineFeed.Length);
+            if (buffer.Length < end + wanted) Array.Resize(ref buffer, end + wanted);
             var read = input.ReadAtLeast(buffer.AsSpan(end, wanted), wanted, throwOnEndOfStream: false);
             (end, isEnded) = (end + read, read < wanted);
         }

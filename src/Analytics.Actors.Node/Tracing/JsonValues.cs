@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Tracing;
 
@@ -14,7 +15,7 @@ internal readonly record struct FileValue(byte[] Bytes, long Line);
 /// </summary>
 /// <param name="name">The file name for error messages.</param>
 /// <param name="advice">The description of the expected format for error messages.</param>
-internal sealed class JsonValues(Stream input, string name, string advice)
+internal sealed class JsonValues(Stream input, string name, string advice, TextLimit limit)
 {
     private const int ChunkBytes = 64 * 1024;
 
@@ -102,7 +103,7 @@ internal sealed class JsonValues(Stream input, string name, string advice)
             while (!IsWhole(ref scanned, ref state))
             {
                 if (isEnded) throw new JsonException("unexpected end of input");
-                Fill();
+                FillToken(scanned);
             }
         }
         catch (JsonException wrong)
@@ -126,13 +127,22 @@ internal sealed class JsonValues(Stream input, string name, string advice)
         return isWhole;
     }
 
+    // The JSON reader scans an unfinished token again from its start. Waiting until a long token has doubled or its line has ended keeps the work linear.
+    private void FillToken(int scanned)
+    {
+        var wanted = end - begin - scanned < ChunkBytes ? 0 : Math.Min(2 * (end - begin) - scanned, limit.BytesMax);
+        var searched = end - begin;
+        while (Fill() && end < wanted && !buffer.AsSpan(searched, end - searched).Contains((byte)'\n')) searched = end;
+    }
+
     // What has not been taken stays, at the buffer's beginning.
     private bool Fill()
     {
         if (isEnded) return false;
         buffer.AsSpan(begin, end - begin).CopyTo(buffer);
         (begin, end) = (0, end - begin);
-        if (end == buffer.Length) Array.Resize(ref buffer, checked(buffer.Length * 2));
+        if (end > limit.BytesMax) throw new TraceInputException($"{name}:{line}: {limit.Problem}");
+        if (end == buffer.Length) Array.Resize(ref buffer, Math.Min(2 * buffer.Length, limit.BytesMax + 1));
         var read = input.Read(buffer, end, buffer.Length - end);
         end += read;
         isEnded = read == 0;

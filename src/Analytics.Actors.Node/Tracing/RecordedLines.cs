@@ -54,7 +54,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         if (!source.MoveNext()) yield break;
         using var texts = (ConsoleLine.MayBegin(source.Current.AsSpan().TrimStart())
             ? All()
-            : JsonNormalizer.NormalizeSequence(All()).Select(JsonNormalizer.ReplaceNonFinite)).GetEnumerator();
+            : JsonNormalizer.NormalizeSequence(All(), TextLimit.Value).Select(JsonNormalizer.ReplaceNonFinite)).GetEnumerator();
         while (MoveNext()) yield return texts.Current;
 
         IEnumerable<string> All()
@@ -150,7 +150,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     /// <exception cref="TraceInputException">A value cannot be used; the message names its line and what would be right.</exception>
     public IEnumerable<RecordedLine> Read(Stream input)
     {
-        var values = new JsonValues(input, name, isSent ? "Pass --as lines to send each line unchanged" : Form);
+        var values = new JsonValues(input, name, isSent ? "Pass --as lines to send each line unchanged" : Form, TextLimit.Value);
         if (form == RecordedForm.Lines) return values.Lines().Select(Plain);
         return form != RecordedForm.Values && values.First is { } first && ConsoleLine.MayBegin([(char)first])
             ? ConsoleLines(values)

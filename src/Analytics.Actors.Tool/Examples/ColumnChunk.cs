@@ -2,13 +2,12 @@ using System.Buffers;
 using System.Globalization;
 using System.Numerics;
 using System.Runtime.InteropServices;
-using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows;
-using Parquet;
-using Parquet.Schema;
+using ParquetSharp;
+using Encoding = System.Text.Encoding;
 
 namespace Analytics.Actors.Tool.Examples;
 
@@ -25,11 +24,13 @@ internal readonly record struct Cell(ColumnType Type, object? Value)
 /// <remarks>Inside k lists, the definition level is 2k for a null, and 2k + 1 for an empty list or for a leaf value.</remarks>
 internal sealed class ColumnChunk
 {
-    private readonly ArrayBufferWriter<int> definitions = new(), repetitions = new();
+    private const int BatchLevels = 4096, TextBlockBytes = 32 * 1024;
+
+    private readonly ArrayBufferWriter<short> definitions = new(), repetitions = new();
     private readonly ArrayBufferWriter<double> numbers = new();
     private readonly ArrayBufferWriter<long> integers = new();
     private readonly ArrayBufferWriter<bool> booleans = new();
-    private readonly ArrayBufferWriter<ReadOnlyMemory<char>> texts = new();
+    private readonly ArrayBufferWriter<string> texts = new();
     private ColumnChunk? converter;
     private ColumnType type;
 
@@ -75,7 +76,7 @@ internal sealed class ColumnChunk
                 break;
             case string text:
                 AddLevels(Present, 0);
-                texts.Write([text.AsMemory()]);
+                texts.Write([text]);
                 break;
             default:
                 AddLevels(0, 0);
@@ -103,47 +104,66 @@ internal sealed class ColumnChunk
         }
     }
 
-    /// <param name="field">The column. A column of times must be described as a column of 64-bit integers.</param>
-    public Task WriteAsync(ParquetRowGroupWriter group, DataField field)
+    /// <summary>Writes the chunk as the next column of a row group.</summary>
+    public unsafe void WriteTo(RowGroupWriter group)
     {
-        return type.Leaf switch
+        using var column = group.NextColumn();
+        switch (column)
         {
-            LeafType.Boolean => Write(booleans),
-            LeafType.Text or LeafType.Json => Write(texts),
-            LeafType.Number or LeafType.Unknown => Write(numbers),
-            _ => Write(integers),
-        };
+            case ColumnWriter<bool> writer:
+                Write(writer, booleans.WrittenSpan);
+                break;
+            case ColumnWriter<double> writer:
+                Write(writer, numbers.WrittenSpan);
+                break;
+            case ColumnWriter<long> writer:
+                Write(writer, integers.WrittenSpan);
+                break;
+            default:
+                using (var pinned = new ByteBuffer(TextBlockBytes))
+                {
+                    var values = new ByteArray[texts.WrittenCount];
+                    for (var index = 0; index < values.Length; index++)
+                    {
+                        values[index] = pinned.Allocate(Encoding.UTF8.GetByteCount(texts.WrittenSpan[index]));
+                        Encoding.UTF8.GetBytes(texts.WrittenSpan[index], new Span<byte>((void*)values[index].Pointer, values[index].Length));
+                    }
 
-        Task Write<T>(ArrayBufferWriter<T> values) where T : struct => group.WriteAllPartsAsync(
-            field, values.WrittenMemory, definitions.WrittenMemory, type.Depth > 0 ? repetitions.WrittenMemory : default(ReadOnlyMemory<int>?), default);
+                    Write((ColumnWriter<ByteArray>)column, values);
+                }
+
+                break;
+        }
+
+        void Write<T>(ColumnWriter<T> writer, ReadOnlySpan<T> values) where T : unmanaged =>
+            writer.WriteBatch(definitions.WrittenCount, definitions.WrittenSpan, type.Depth > 0 ? repetitions.WrittenSpan : [], values);
     }
 
-    /// <summary>Fills this empty chunk from a file that <see cref="WriteAsync"/> wrote with the same type.</summary>
-    public async Task ReadAsync(ParquetRowGroupReader group, DataField field)
+    /// <summary>Fills this empty chunk from a column that <see cref="WriteTo"/> wrote with the same type.</summary>
+    public void ReadFrom(RowGroupReader group, int index)
     {
-        var count = (int)group.GetMetadata(field)!.MetaData!.NumValues;
-        var times = new ArrayBufferWriter<DateTime>();
-        await (type.Leaf switch
+        using var column = group.Column(index);
+        var encoded = new ArrayBufferWriter<ByteArray>();
+        while (column.HasNext)
         {
-            LeafType.Boolean => Read(booleans),
-            LeafType.Text or LeafType.Json => Read(texts),
-            LeafType.Number or LeafType.Unknown => Read(numbers),
-            LeafType.LocalTime or LeafType.UtcTime => Read(times),
-            _ => Read(integers),
-        }).ConfigureAwait(false);
-        foreach (var time in times.WrittenSpan) integers.Write([Milliseconds(time)]);
+            if (column is ColumnReader<bool>) Read(booleans);
+            else if (column is ColumnReader<double>) Read(numbers);
+            else if (column is ColumnReader<long>) Read(integers);
+            else Read(encoded);
+            // The values point into the current page, which the next read replaces.
+            foreach (var text in encoded.WrittenSpan) texts.Write([text.Length == 0 ? "" : Marshal.PtrToStringUTF8(text.Pointer, text.Length)]);
+            encoded.ResetWrittenCount();
+        }
 
-        async Task Read<T>(ArrayBufferWriter<T> values) where T : struct
+        void Read<T>(ArrayBufferWriter<T> values) where T : unmanaged
         {
-            var levels = type.Depth > 0 ? repetitions.GetMemory(count)[..count] : default(Memory<int>?);
-            await group.ReadRawAsync(field, values.GetMemory(count)[..count], definitions.GetMemory(count)[..count], levels).ConfigureAwait(false);
-            definitions.Advance(count);
-            if (levels is not null) repetitions.Advance(count);
-            values.Advance(definitions.WrittenSpan.Count(Present));
+            var levelCount = (int)((ColumnReader<T>)column).ReadBatch(
+                BatchLevels, definitions.GetSpan(BatchLevels), repetitions.GetSpan(BatchLevels), values.GetSpan(BatchLevels), out var valueCount);
+            definitions.Advance(levelCount);
+            repetitions.Advance(levelCount);
+            values.Advance((int)valueCount);
         }
     }
-
-    public static long Milliseconds(DateTime time) => (time.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMillisecond;
 
     private static bool HasNaN(ReadOnlySpan<double> values)
     {
@@ -185,19 +205,19 @@ internal sealed class ColumnChunk
             return;
         }
 
-        definitions.GetSpan(count)[..count].Fill(2 * depth + 1);
+        definitions.GetSpan(count)[..count].Fill((short)(2 * depth + 1));
         definitions.Advance(count);
         var levels = repetitions.GetSpan(count)[..count];
-        levels.Fill(depth);
-        levels[0] = repetition;
+        levels.Fill((short)depth);
+        levels[0] = (short)repetition;
         repetitions.Advance(count);
     }
 
     private void AddLevels(int definition, int repetition)
     {
-        definitions.GetSpan(1)[0] = definition;
+        definitions.GetSpan(1)[0] = (short)definition;
         definitions.Advance(1);
-        repetitions.GetSpan(1)[0] = repetition;
+        repetitions.GetSpan(1)[0] = (short)repetition;
         repetitions.Advance(1);
     }
 
@@ -206,7 +226,7 @@ internal sealed class ColumnChunk
         if (type.Leaf == LeafType.Json && !json.SequenceEqual("null"u8))
         {
             AddLevels(Present, 0);
-            texts.Write([Encoding.UTF8.GetString(json).AsMemory()]);
+            texts.Write([Encoding.UTF8.GetString(json)]);
             return;
         }
 
@@ -220,7 +240,7 @@ internal sealed class ColumnChunk
             else if (previous == JsonTokenType.StartArray) AddLevels(2 * depth + 1, repetition);
             repetition = depth;
             if (token is JsonTokenType.True or JsonTokenType.False) booleans.Write([token == JsonTokenType.True]);
-            else if (token == JsonTokenType.String) texts.Write([reader.GetString().AsMemory()]);
+            else if (token == JsonTokenType.String) texts.Write([reader.GetString()!]);
             else if (token == JsonTokenType.Number && type.Leaf == LeafType.Number) numbers.Write([reader.GetDouble()]);
             else if (token == JsonTokenType.Number) integers.Write([reader.GetInt64()]);
         }
@@ -230,7 +250,7 @@ internal sealed class ColumnChunk
     {
         LeafType.Boolean => json.Add(booleans.WrittenSpan[index] ? "true"u8 : "false"u8),
         LeafType.Number => json.AddNumber(numbers.WrittenSpan[index]),
-        LeafType.Text => json.AddString(texts.WrittenSpan[index].ToString()),
+        LeafType.Text => json.AddString(texts.WrittenSpan[index]),
         LeafType.LocalTime =>
             json.AddString(DateTime.UnixEpoch.AddMilliseconds(integers.WrittenSpan[index]).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
         _ => json.AddNumber(integers.WrittenSpan[index]),

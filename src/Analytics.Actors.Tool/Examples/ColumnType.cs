@@ -1,6 +1,8 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Json;
-using Parquet.Schema;
+using ParquetSharp;
+using ParquetSharp.Schema;
+using SchemaNode = ParquetSharp.Schema.Node;
 
 namespace Analytics.Actors.Tool.Examples;
 
@@ -69,15 +71,26 @@ internal readonly record struct ColumnType(int Depth, LeafType Leaf)
         };
     }
 
-    public Field ToField(string name) => Depth > 0 ? new ListField(name, (this with { Depth = Depth - 1 }).ToField(ListField.ElementName)) : Leaf switch
+    public SchemaNode ToNode(string name)
     {
-        LeafType.Boolean => new DataField<bool?>(name),
-        LeafType.Integer or LeafType.LargeInteger => new DataField<long?>(name),
-        LeafType.Text or LeafType.Json => new DataField<string>(name, true),
-        LeafType.LocalTime or LeafType.UtcTime =>
-            new DateTimeDataField(name, DateTimeFormat.Timestamp, Leaf == LeafType.UtcTime, DateTimeTimeUnit.Millis, isNullable: true),
-        _ => new DataField<double?>(name),
-    };
+        if (Depth > 0)
+        {
+            using var element = (this with { Depth = Depth - 1 }).ToNode("element");
+            using var repeated = new GroupNode("list", Repetition.Repeated, [element]);
+            using var list = LogicalType.List();
+            return new GroupNode(name, Repetition.Optional, [repeated], list);
+        }
+
+        var (physical, logical) = Leaf switch
+        {
+            LeafType.Boolean => (PhysicalType.Boolean, LogicalType.None()),
+            LeafType.Integer or LeafType.LargeInteger => (PhysicalType.Int64, LogicalType.None()),
+            LeafType.Text or LeafType.Json => (PhysicalType.ByteArray, LogicalType.String()),
+            LeafType.LocalTime or LeafType.UtcTime => (PhysicalType.Int64, LogicalType.Timestamp(Leaf == LeafType.UtcTime, TimeUnit.Millis)),
+            _ => (PhysicalType.Double, LogicalType.None()),
+        };
+        using (logical) return new PrimitiveNode(name, Repetition.Optional, logical, physical);
+    }
 
     private static bool IsUnicode(ref Utf8JsonReader reader) =>
         System.Text.Unicode.Utf8.IsValid(reader.ValueSpan) && !(reader.ValueIsEscaped && JsonText.HasLoneSurrogate(reader.ValueSpan));

@@ -69,7 +69,7 @@ internal sealed class ParquetExamples : IExampleWriter
         table.EndRow();
     }
 
-    public void Complete() => table.CompleteAsync(cancellation).GetAwaiter().GetResult();
+    public void Complete() => table.Complete(cancellation);
 
     public void Dispose()
     {

@@ -1,6 +1,6 @@
-using System.IO.Compression;
-using Parquet;
-using Parquet.Schema;
+using Analytics.Actors.Tool.RecordFiles;
+using ParquetSharp;
+using ParquetSharp.Schema;
 
 namespace Analytics.Actors.Tool.Examples;
 
@@ -53,116 +53,125 @@ internal sealed class ParquetTable(string path) : IDisposable
         foreach (var column in cells)
             if (column.Count == rows) column.Add(default);
         bytes += cells.Count * CellBytes;
-        if (++rows == GroupRowsMax || bytes >= GroupBytesMax) FlushAsync().GetAwaiter().GetResult();
+        if (++rows == GroupRowsMax || bytes >= GroupBytesMax) Guarded(Flush);
     }
 
     /// <summary>Writes the remaining rows and creates the file.</summary>
-    public async Task CompleteAsync(CancellationToken cancellation)
+    public void Complete(CancellationToken cancellation) => Guarded(() =>
     {
-        if (rows > 0 || segments.Count == 0) await FlushAsync().ConfigureAwait(false);
-        await segments[^1].CloseAsync().ConfigureAwait(false);
+        if (rows > 0 || segments.Count == 0) Flush();
+        segments[^1].Close();
         if (segments.Count > 1)
         {
             var parts = segments.ToList();
-            var whole = await StartSegmentAsync().ConfigureAwait(false);
-            foreach (var part in parts) await CopyAsync(part, whole, cancellation).ConfigureAwait(false);
-            await whole.CloseAsync().ConfigureAwait(false);
+            var whole = StartSegment();
+            foreach (var part in parts) Copy(part, whole, cancellation);
+            whole.Close();
         }
 
         File.Move(segments[^1].Path, path, overwrite: true);
-    }
+    });
 
     public void Dispose()
     {
         foreach (var segment in segments) segment.Dispose();
     }
 
-    private async Task FlushAsync()
+    private static void Guarded(Action write)
+    {
+        try
+        {
+            write();
+        }
+        catch (ParquetException cause)
+        {
+            throw new IOException($"Cannot write the Parquet file: {ParquetErrors.Reason(cause)}.", cause);
+        }
+        catch (DllNotFoundException cause)
+        {
+            throw new IOException($"Cannot write the Parquet file: {ParquetErrors.NotLoaded}. Export to a .jsonl file instead.", cause);
+        }
+    }
+
+    private void Flush()
     {
         var segment = segments.LastOrDefault();
         if (segment is null || !types.SequenceEqual(segment.Types))
         {
-            if (segment is not null) await segment.CloseAsync().ConfigureAwait(false);
-            segment = await StartSegmentAsync().ConfigureAwait(false);
+            segment?.Close();
+            segment = StartSegment();
         }
 
         if (rows == 0) return;
-        using var group = segment.Writer!.CreateRowGroup();
+        using var group = segment.Writer!.AppendRowGroup();
         for (var column = 0; column < types.Count; column++)
         {
             chunk.Reset(types[column]);
             foreach (var cell in cells[column]) chunk.Add(cell);
             cells[column].Clear();
-            await chunk.WriteAsync(group, segment.Fields[column]).ConfigureAwait(false);
+            chunk.WriteTo(group);
         }
 
         (rows, bytes) = (0, 0);
     }
 
-    private async Task<Segment> StartSegmentAsync()
+    private Segment StartSegment()
     {
-        // Parquet.Net allocates an array for each DateTime that it encodes. A timestamp is stored as a 64-bit integer, so times are written as integers.
-        var stored = SchemaOf(type => type.Leaf is LeafType.LocalTime or LeafType.UtcTime ? type with { Leaf = LeafType.Integer } : type);
-        var segment = new Segment($"{path}.{segments.Count}", [.. types], stored.GetDataFields());
+        var segment = new Segment($"{path}.{segments.Count}", [.. types]);
         segments.Add(segment);
-        var options = new ParquetOptions { CompressionMethod = CompressionMethod.Zstd, CompressionLevel = CompressionLevel.Fastest };
-        segment.Writer = await ParquetWriter.CreateAsync(SchemaOf(type => type), segment.Stream, options).ConfigureAwait(false);
+        using var schema = new GroupNode("root", Repetition.Required, [.. types.Select((type, column) => type.ToNode(names[column]))]);
+        // Consecutive windows repeat runs of values. Zstandard finds them only within a page, and not in bit-packed dictionary indexes.
+        using var builder = new WriterPropertiesBuilder();
+        using var properties = builder.Compression(Compression.Zstd).DisableDictionary().DataPagesize(GroupBytesMax).EnablePageChecksum().Build();
+        segment.Writer = new ParquetFileWriter(segment.Path, schema, properties);
         return segment;
     }
 
-    private ParquetSchema SchemaOf(Func<ColumnType, ColumnType> map) => new(types.Select((type, column) => map(type).ToField(names[column])));
-
-    private async Task CopyAsync(Segment part, Segment whole, CancellationToken cancellation)
+    private void Copy(Segment part, Segment whole, CancellationToken cancellation)
     {
         var narrow = new ColumnChunk();
-        await using var reader = await ParquetReader.CreateAsync(part.Path, cancellationToken: cancellation).ConfigureAwait(false);
-        var fields = reader.Schema.GetDataFields();
-        for (var index = 0; index < reader.RowGroupCount; index++)
+        using var reader = new ParquetFileReader(part.Path);
+        for (var index = 0; index < reader.FileMetaData.NumRowGroups; index++)
         {
             cancellation.ThrowIfCancellationRequested();
-            using var source = reader.OpenRowGroupReader(index);
-            using var group = whole.Writer!.CreateRowGroup();
+            using var source = reader.RowGroup(index);
+            using var group = whole.Writer!.AppendRowGroup();
+            var rowCount = source.MetaData.NumRows;
             for (var column = 0; column < types.Count; column++)
             {
                 chunk.Reset(types[column]);
-                if (column >= fields.Length) for (var row = 0; row < source.RowCount; row++) chunk.Add(default);
-                else if (part.Types[column] == types[column]) await chunk.ReadAsync(source, fields[column]).ConfigureAwait(false);
+                if (column >= part.Types.Length) for (var row = 0; row < rowCount; row++) chunk.Add(default);
+                else if (part.Types[column] == types[column]) chunk.ReadFrom(source, column);
                 else
                 {
                     narrow.Reset(part.Types[column]);
-                    await narrow.ReadAsync(source, fields[column]).ConfigureAwait(false);
+                    narrow.ReadFrom(source, column);
                     narrow.CopyTo(chunk);
                 }
 
-                await chunk.WriteAsync(group, whole.Fields[column]).ConfigureAwait(false);
+                chunk.WriteTo(group);
             }
         }
     }
 
-    private sealed class Segment(string path, ColumnType[] types, DataField[] fields) : IDisposable
+    private sealed class Segment(string path, ColumnType[] types) : IDisposable
     {
         public string Path => path;
         public ColumnType[] Types => types;
-        public DataField[] Fields => fields;
-        public FileStream Stream { get; } = File.Create(path);
-        public ParquetWriter? Writer { get; set; }
+        public ParquetFileWriter? Writer { get; set; }
 
-        public async Task CloseAsync()
+        // Only Close reports a failed write. Dispose ignores it.
+        public void Close()
         {
-            await Writer!.DisposeAsync().ConfigureAwait(false);
-            await Stream.DisposeAsync().ConfigureAwait(false);
+            Writer!.Close();
+            Writer.Dispose();
+            Writer = null;
         }
 
         public void Dispose()
         {
-            try
-            {
-                Stream.Dispose();
-            }
-            finally
-            {
-                File.Delete(path);
-            }
+            Writer?.Dispose();
+            File.Delete(path);
         }
     }
 }

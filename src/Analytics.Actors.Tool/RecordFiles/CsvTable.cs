@@ -1,4 +1,3 @@
-using System.Text;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 
@@ -10,43 +9,46 @@ internal sealed class CsvTable : ITable
     /// <summary>The supported separators. The comma is last, because it also occurs in numbers.</summary>
     public const string Separators = "\t;|,";
 
-    private const int SampleLines = 50;
+    private const int SampleRows = 50;
 
     private readonly InputFile file;
-    private readonly string separator;
+    private readonly TextWriter error;
+    private readonly char separator;
     private readonly int headerLine;
     private readonly string[] header;
+    private bool hasWarned;
 
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
-    public CsvTable(InputFile file, Func<string, bool> isField)
+    public CsvTable(InputFile file, Func<string, bool> isField, TextWriter error)
     {
         this.file = file;
-        var lines = (file.Text().FirstOrDefault() ?? "").Split('\n').Select((text, index) => (Number: index + 1, Text: text.TrimEnd('\r')))
-            .Where(line => line.Text.AsSpan().ContainsAnyExcept(CsvText.Blank)).Take(SampleLines).ToList();
-        var declared = lines.Count == 0 ? null : CsvText.DeclaredSeparator(lines[0].Text);
-        if (declared is not null) lines.RemoveAt(0);
-        if (lines.Count == 0) throw new BadArgumentsException($"{Name} is empty. A table needs a header with the names of the topic's fields.");
-        var splits = (declared ?? Separators).Select(candidate => (Separator: candidate.ToString(), Rows: lines.ConvertAll(line =>
-            CsvText.Rows(new StringReader(line.Text), candidate.ToString()).First().Values))).ToList();
-        var named = splits.SelectMany(split => split.Rows.Select((cells, index) => (split.Separator, Index: index, Fields: cells.Count(isField))))
-            .OrderByDescending(row => row.Fields).ThenBy(row => row.Index).First();
+        this.error = error;
+        var beginning = file.Text(TextLimit.Row).FirstOrDefault() ?? "";
+        var lines = beginning.Split('\n');
+        var first = Array.FindIndex(lines, line => line.AsSpan().ContainsAnyExcept(CsvText.Blank));
+        var declared = first < 0 ? null : CsvText.DeclaredSeparator(lines[first].TrimEnd('\r'));
+        var splits = (declared?.ToString() ?? Separators)
+            .Select(candidate => (Separator: candidate, Rows: Sample(beginning, lines, candidate, declared is null ? 1 : first + 2))).ToList();
+        if (splits[0].Rows.Count == 0) throw new BadArgumentsException($"{Name} is empty. A table needs a header with the names of the topic's fields.");
+        var named = splits.SelectMany(split => split.Rows.Select(row => (split.Separator, row.Line, Fields: row.Values.Select(OneLine).Count(isField))))
+            .OrderByDescending(row => row.Fields).ThenBy(row => row.Line).First();
         var chosen = named.Fields > 1
             ? splits.Find(split => split.Separator == named.Separator)
-            : splits.FirstOrDefault(split => 2 * split.Rows.Count(cells => cells.Length > 1) > lines.Count, splits[^1]);
+            : splits.FirstOrDefault(split => 2 * split.Rows.Count(row => row.Values.Length > 1) > split.Rows.Count, splits[^1]);
         separator = chosen.Separator;
-        headerLine = lines[named.Fields > 1 ? named.Index : FirstFullRow(chosen.Rows)].Number;
+        headerLine = named.Fields > 1 ? named.Line : FirstFullRow(chosen.Rows).Line;
         header = Parse().First().Values;
-        Columns = [.. header.Select(name => (name, CellType.Unknown))];
+        Columns = [.. header.Select(name => (OneLine(name), CellType.Unknown))];
     }
 
     public string Name => file.Name;
     public IReadOnlyList<(string Name, CellType Type)> Columns { get; }
-    public bool SuggestsDecimalPoint => separator == ",";
+    public bool SuggestsDecimalPoint => separator == ',';
 
     public IEnumerable<TableRow> Rows()
     {
         var width = Array.FindLastIndex(header, name => name.Length > 0) + 1;
-        foreach (var (line, values) in Parse())
+        foreach (var (line, _, values, _) in Parse())
         {
             // Concatenated files repeat their header.
             if (values.AsSpan().SequenceEqual(header) || !values.AsSpan().ContainsAnyExcept("")) continue;
@@ -62,23 +64,52 @@ internal sealed class CsvTable : ITable
         }
     }
 
+    private static string OneLine(string name) => name.ReplaceLineEndings(" ");
+
+    // A malformed line may be a title, or the separator may be wrong. Such a line is split without regard to quotes. It is an error only in the table.
+    private static List<CsvRow> Sample(string text, string[] lines, char separator, int firstLine)
+    {
+        List<CsvRow> rows = [];
+        while (rows.Count < SampleRows)
+        {
+            try
+            {
+                foreach (var row in CsvText.Rows([text], separator, firstLine).Take(SampleRows - rows.Count)) rows.Add(row);
+                break;
+            }
+            catch (NotReadableException wrong)
+            {
+                var values = lines[wrong.Line - 1].Replace('"', ' ').Split(separator, CsvSplitter.ValuesMax, StringSplitOptions.TrimEntries);
+                rows.Add(new CsvRow(wrong.Line, wrong.Line, values));
+                firstLine = wrong.Line + 1;
+            }
+        }
+
+        return rows;
+    }
+
     // A title fills fewer cells than the rows of the table do. The header of an index column may be empty.
-    private static int FirstFullRow(List<string[]> rows)
+    private static CsvRow FirstFullRow(List<CsvRow> rows)
     {
-        var filled = rows.ConvertAll(cells => cells.Count(cell => cell.Length > 0));
-        var usual = filled.Order().ElementAt(filled.Count / 2);
-        return Enumerable.Range(0, rows.Count).First(index => filled[index] >= usual || (filled[index] == usual - 1 && rows[index][0].Length == 0));
+        var usual = rows.Select(Filled).Order().ElementAt(rows.Count / 2);
+        return rows.First(row => Filled(row) >= usual || (Filled(row) == usual - 1 && row.Values[0].Length == 0));
+
+        static int Filled(CsvRow row) => row.Values.Count(cell => cell.Length > 0);
     }
 
-    private IEnumerable<(int Line, string[] Values)> Parse()
+    private IEnumerable<CsvRow> Parse()
     {
-        using var text = new StreamReader(new ChunkStream(file.Text().Select(Encoding.UTF8.GetBytes)), Encoding.UTF8, false, 16 * 1024);
-        for (var line = 1; line < headerLine; line++) text.ReadLine();
-        using var rows = CsvText.Rows(text, separator, headerLine).GetEnumerator();
-        while (MoveNext(rows)) yield return rows.Current;
+        using var rows = CsvText.Rows(file.Text(TextLimit.Row), separator, headerLine).GetEnumerator();
+        while (MoveNext(rows))
+        {
+            var row = rows.Current;
+            if (row.MayHideRows && !hasWarned) error.WriteLine($"{Name}:{row.Line}: the row {row.Doubt}.");
+            hasWarned |= row.MayHideRows;
+            yield return row;
+        }
     }
 
-    private bool MoveNext(IEnumerator<(int, string[])> rows)
+    private bool MoveNext(IEnumerator<CsvRow> rows)
     {
         try
         {
@@ -86,7 +117,7 @@ internal sealed class CsvTable : ITable
         }
         catch (NotReadableException wrong)
         {
-            throw new BadArgumentsException($"{Name}:{wrong.Line}: the row {wrong.Message}. Close the quote, or write a quote inside a value as \"\".");
+            throw new BadArgumentsException($"{Name}:{wrong.Line}: the row {wrong.Message}.");
         }
     }
 }

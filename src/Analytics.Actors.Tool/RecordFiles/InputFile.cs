@@ -18,6 +18,7 @@ internal sealed class InputFile : IDisposable
     private readonly string path;
     private readonly string? encoding;
     private bool isValidated;
+    private FileStream? extracted;
 
     private InputFile(string path, FileStream content, string? encoding) => (this.path, Content, this.encoding) = (path, content, encoding);
 
@@ -63,7 +64,8 @@ internal sealed class InputFile : IDisposable
 
     public static FileFormat FormatOf(string path, ReadOnlySpan<byte> beginning)
     {
-        if (beginning.StartsWith("PAR1"u8)) return FileFormat.Parquet;
+        // An encrypted Parquet file begins with PARE, as the name of a CSV column may.
+        if (beginning.StartsWith("PAR1"u8) || (beginning.StartsWith("PARE"u8) && beginning.Contains((byte)0))) return FileFormat.Parquet;
         if (beginning is [(byte)'P', (byte)'K', 3, 4, ..] or [0xD0, 0xCF, 0x11, 0xE0, ..])
             throw new BadArgumentsException($"{path} is a spreadsheet or a ZIP archive. Save the sheet as CSV, or extract the archive.");
         var extension = Path.GetExtension(path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase) ? path[..^3] : path).ToUpperInvariant();
@@ -78,13 +80,27 @@ internal sealed class InputFile : IDisposable
     }
 
     /// <summary>Returns the decoded text from the beginning, in chunks of whole lines. Only one enumeration can be in progress.</summary>
-    public IEnumerable<string> Text()
+    /// <param name="limit">The limit for a line. The default is the limit for JSON.</param>
+    public IEnumerable<string> Text(TextLimit? limit = null)
     {
-        using var chunks = TextChunks.Read(Guarded(Bytes), encoding).GetEnumerator();
+        using var chunks = TextChunks.Read(Guarded(Bytes), encoding, limit ?? TextLimit.Value).GetEnumerator();
         while (Guarded(chunks.MoveNext)) yield return chunks.Current;
     }
 
-    public void Dispose() => Content.Dispose();
+    /// <summary>Returns the bytes as a seekable stream, which this object owns. A gzip file is extracted to a temporary file.</summary>
+    public Stream Decompressed() => extracted ?? Guarded(() =>
+    {
+        if (Bytes() is not GZipStream gzip) return Content;
+        extracted = TemporaryFile.Create();
+        using (gzip) gzip.CopyTo(extracted);
+        return extracted;
+    });
+
+    public void Dispose()
+    {
+        extracted?.Dispose();
+        Content.Dispose();
+    }
 
     private Stream Bytes()
     {

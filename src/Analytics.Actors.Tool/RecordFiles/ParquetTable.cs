@@ -1,23 +1,25 @@
-using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
-using Parquet;
-using Parquet.Schema;
+using ParquetSharp;
+using ParquetSharp.IO;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
-/// <summary>Reads a Parquet file, one row group at a time. Struct fields become dotted columns, and a list of structs becomes a list per field.</summary>
+/// <summary>Reads the rows of a Parquet file. It holds one page of each column in memory.</summary>
+/// <remarks>The native library calls back into the managed stream when it frees a reader. A finalizer that does this can crash the process, so every
+/// reader is disposed before its source, also after an error.</remarks>
 internal sealed class ParquetTable : ITable
 {
-    private readonly ParquetReader reader;
-    private readonly List<ParquetColumn> columns = [];
-    private readonly HashSet<string> pandasLocalTimes;
+    private const int BufferBytes = 64 * 1024;
+
+    private readonly Stream content;
+    private readonly List<ParquetColumn> columns;
 
     public ParquetTable(InputFile file, TextWriter error)
     {
         Name = file.Name;
-        reader = Guarded(() => ParquetReader.CreateAsync(file.Content, new ParquetOptions()).GetAwaiter().GetResult());
-        pandasLocalTimes = Guarded(PandasLocalTimes);
-        foreach (var field in Guarded(() => reader.Schema.Fields)) Add(field, field.Name, null, error);
+        content = file.Decompressed();
+        columns = Guarded(() => ReadColumns(error));
+        if (columns.Count == 0) throw new BadArgumentsException($"{Name}: the Parquet file has no column of a supported type.");
         Columns = [.. columns.Select(column => (column.Name, column.Type))];
     }
 
@@ -27,55 +29,109 @@ internal sealed class ParquetTable : ITable
 
     public IEnumerable<TableRow> Rows()
     {
-        var row = 0L;
-        for (var index = 0; index < reader.RowGroupCount; index++)
+        using var rows = Read(columns).GetEnumerator();
+        var moveNext = rows.MoveNext;
+        while (Guarded(moveNext)) yield return rows.Current;
+    }
+
+    private List<ParquetColumn> ReadColumns(TextWriter error)
+    {
+        using var source = new ManagedRandomAccessFile(content, leaveOpen: true);
+        using var reader = Open(source);
+        List<ParquetColumn> found = [];
+        foreach (var column in ParquetSchema.Columns(reader.FileMetaData, source, Skip))
         {
-            using var group = Guarded(() => reader.OpenRowGroupReader(index));
-            if (group.RowCount == 0) continue;
-            var cursors = Guarded(() => columns.ConvertAll(column => column.Read(group)));
-            var readRow = () => cursors.Select(next => next()).ToArray();
-            for (var left = group.RowCount; left > 0; left--) yield return new TableRow(++row, Guarded(readRow));
+            if (column.Format.MayBeBinary && !IsText(column)) Skip(column.Name, "it contains binary data that is not UTF-8 text");
+            else found.Add(column);
+        }
+
+        return found;
+
+        void Skip(string name, string reason) =>
+            error.WriteLine($"{Name}: column {name} is skipped, because {reason}. Use numbers, text, times, structs or simple lists.");
+    }
+
+    // Hive and Impala store text without declaring it, so only the values show whether such a column is text.
+    private bool IsText(ParquetColumn column)
+    {
+        try
+        {
+            _ = Read([column]).Count();
+            return true;
+        }
+        catch (ParquetCellException)
+        {
+            return false;
         }
     }
 
-    private void Add(Field field, string name, int? listLevel, TextWriter error)
+    private IEnumerable<TableRow> Read(List<ParquetColumn> selected)
     {
-        if (field is StructField group) foreach (var child in group.Fields) Add(child, $"{name}.{child.Name}", listLevel, error);
-        else if (field is ListField list && listLevel is null) Add(list.Item, name, list.MaxDefinitionLevel, error);
-        else if (field is DataField { MaxRepetitionLevel: <= 1 } data && ParquetColumn.IsSupported(data))
-            columns.Add(new ParquetColumn(name, data, listLevel ?? data.MaxDefinitionLevel, IsUtc(data, name)));
-        else error.WriteLine($"{Name}: column {name} is skipped, because its type is not supported. Use numbers, text, times, structs or simple lists.");
+        using var source = new ManagedRandomAccessFile(content, leaveOpen: true);
+        using var reader = Open(source);
+        var row = 0L;
+        for (var index = 0; index < reader.FileMetaData.NumRowGroups; index++)
+        {
+            using var group = reader.RowGroup(index);
+            var rowCount = group.MetaData.NumRows;
+            if (rowCount == 0) continue;
+            List<ParquetCells> cursors = [];
+            try
+            {
+                foreach (var column in selected) cursors.Add(ParquetCells.Open(group, column));
+                for (var left = rowCount; left > 0; left--) yield return ReadRow(cursors, ++row);
+                if (!cursors.TrueForAll(cursor => cursor.IsAtEnd)) throw new InvalidDataException("a column has more rows than its row group");
+            }
+            finally
+            {
+                cursors.ForEach(cursor => cursor.Dispose());
+            }
+        }
+
+        if (row != reader.FileMetaData.NumRows && reader.FileMetaData.NumRows > 0)
+            throw new InvalidDataException($"the footer declares {reader.FileMetaData.NumRows} rows, but the row groups contain {row}");
     }
 
-    // INT96 does not record whether it has a zone. Spark and Hive store UTC, and pandas describes its columns in the file's metadata.
-    private bool IsUtc(DataField field, string name) => field is DateTimeDataField time && time.DateTimeFormat switch
+    private static TableRow ReadRow(List<ParquetCells> cursors, long row)
     {
-        DateTimeFormat.Timestamp => time.IsAdjustedToUTC,
-        DateTimeFormat.Date => false,
-        _ => !pandasLocalTimes.Contains(name),
-    };
+        var cells = new string[cursors.Count];
+        for (var index = 0; index < cells.Length; index++)
+        {
+            try
+            {
+                cells[index] = cursors[index].Next();
+            }
+            catch (ParquetCellException wrong)
+            {
+                throw new ParquetCellException($"{row}: column {cursors[index].Name}: {wrong.Message}");
+            }
+        }
 
-    private HashSet<string> PandasLocalTimes() =>
-        reader.CustomMetadata.TryGetValue("pandas", out var text) && JsonNode.Parse(text)?["columns"] is JsonArray described
-            ? [.. described.Where(column => column?["pandas_type"]?.ToString() == "datetime").Select(column => $"{column!["field_name"]}")]
-            : [];
+        return new TableRow(row, cells);
+    }
 
-    // The library reports damaged files with many exception types.
+    private static ParquetFileReader Open(RandomAccessFile source)
+    {
+        using var properties = ReaderProperties.GetDefaultReaderProperties();
+        properties.EnablePageChecksumVerification();
+        properties.EnableBufferedStream();
+        properties.BufferSize = BufferBytes;
+        return new ParquetFileReader(source, properties);
+    }
+
     private T Guarded<T>(Func<T> read)
     {
         try
         {
             return read();
         }
-        catch (Exception cause) when (cause is NotImplementedException or NotSupportedException)
+        catch (ParquetCellException wrong)
         {
-            throw new BadArgumentsException($"{Name}: the Parquet file uses an unsupported feature, such as lists in version 2 data pages, LZO compression "
-                + $"or 16-bit floats ({cause.Message.TrimEnd('.')}). Write the file with the default settings of pyarrow, or save it as CSV.");
+            throw new BadArgumentsException($"{Name}:{wrong.Message}. Correct the value, or remove the column.");
         }
         catch (Exception cause) when (cause is not OperationCanceledException)
         {
-            throw new BadArgumentsException(
-                $"{Name}: cannot read the Parquet file: {cause.Message.TrimEnd('.')}. It may be truncated or damaged. Write it again, or save it as CSV.");
+            throw new BadArgumentsException($"{Name}: cannot read the Parquet file: {ParquetErrors.Explain(cause)}");
         }
     }
 }

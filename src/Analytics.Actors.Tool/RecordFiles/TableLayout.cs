@@ -57,7 +57,7 @@ internal sealed class TableLayout
             .Where(name => name.Length > 0).ToHashSet(StringComparer.Ordinal);
         ITable table = format == FileFormat.Parquet
             ? new ParquetTable(file, settings.Error)
-            : new CsvTable(file, name => known.Contains(TopicFields.Simplify(name)));
+            : new CsvTable(file, name => known.Contains(TopicFields.Simplify(name)), settings.Error);
         var names = table.Columns.Select(column => column.Name).ToList();
         // With several files, --wide applies to those that have no station column.
         var wide = topics.Exists(topic => names.Exists(name => topic.Find(name) is { } field && topic.IsStation(field.Path))) ? null : settings.WideField;

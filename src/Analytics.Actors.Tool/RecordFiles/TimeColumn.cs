@@ -60,7 +60,7 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
             : Format(DateTime.UnixEpoch.AddMilliseconds(time.Ms), time.IsUtc);
 
     /// <summary>Formats a time without the letter T, because a grid would repeat that notation in the module input.</summary>
-    public static string Format(DateTime time, bool isUtc) =>
+    private static string Format(DateTime time, bool isUtc) =>
         time.ToString(isUtc ? "yyyy-MM-dd HH:mm:ss.FFF'Z'" : "yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture);
 
     private bool TryRead(string cell, bool? isDayFirst, out ParsedTime time, out bool isLocalNotation)

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.IO.Compression;
 using System.Text.RegularExpressions;
-using CsvHelper;
-using CsvHelper.Configuration;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 
@@ -15,12 +13,9 @@ namespace Analytics.Actors.Workshop.Replay;
 /// </summary>
 internal sealed partial class CsvTable
 {
-    // Spreadsheets keep the separators of a row without values.
-    private const string Blank = " ,;\t\u00A0\r\n";
-
     private readonly string path;
     private readonly string text;
-    private readonly CsvConfiguration form;
+    private readonly char separator;
     private readonly Dictionary<string, int> columns = new(StringComparer.Ordinal);
 
     public CsvTable(string directory, string file)
@@ -42,14 +37,9 @@ internal sealed partial class CsvTable
             throw new BadArgumentsException($"{path} has a gzip extension but is not a gzip file. Rename it or compress it with gzip.");
         }
 
-        var header = text.AsSpan().TrimStart(Blank);
+        var header = text.AsSpan().TrimStart(CsvText.Blank);
         header = header[..(header.IndexOfAny('\r', '\n') is >= 0 and var end ? end : header.Length)];
-        form = new CsvConfiguration(CultureInfo.InvariantCulture)
-        {
-            Delimiter = header.Contains(',') ? "," : header.Contains(';') ? ";" : "\t",
-            // A quotation mark in the middle of a value is one.
-            BadDataFound = null,
-        };
+        separator = header.Contains(',') ? ',' : header.Contains(';') ? ';' : '\t';
         Header = Records().FirstOrDefault().Values ?? throw new BadArgumentsException($"{path} is empty. Expected a header line.");
         for (var index = 0; index < Header.Count; index++) columns[Header[index]] = index;
     }
@@ -89,10 +79,19 @@ internal sealed partial class CsvTable
 
     private IEnumerable<(int Line, string[] Values)> Records()
     {
-        using var parser = new CsvParser(new StringReader(text), form);
-        while (parser.Read())
+        using var rows = CsvText.Rows([text], separator).GetEnumerator();
+        while (MoveNext(rows)) yield return (rows.Current.Line, rows.Current.Values);
+    }
+
+    private bool MoveNext(IEnumerator<CsvRow> rows)
+    {
+        try
         {
-            if (parser.RawRecord.AsSpan().ContainsAnyExcept(Blank)) yield return (parser.RawRow, parser.Record!);
+            return rows.MoveNext();
+        }
+        catch (NotReadableException wrong)
+        {
+            throw new BadArgumentsException($"{path}: line {wrong.Line} {wrong.Message}.");
         }
     }
 }

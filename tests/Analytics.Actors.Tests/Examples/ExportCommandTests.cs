@@ -104,7 +104,7 @@ public sealed class ExportCommandTests : IDisposable
         var run = await ExportAsync("model", records, "--out", PathOf("out.parquet"));
 
         run.Error.ShouldEndWith($"Wrote 1,102 examples to {PathOf("out.parquet")}. Columns with JSON text: _data_quality, size.\n");
-        var columns = await ParquetTableTests.ReadAsync(PathOf("out.parquet"));
+        var columns = ParquetTableTests.Read(PathOf("out.parquet"));
         columns["station"].Count.ShouldBe(1_102);
         foreach (var (index, line) in File.ReadLines(PathOf("out.jsonl")).Index())
         {

@@ -1,8 +1,7 @@
-using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tool.Examples;
-using Parquet;
-using Parquet.Schema;
+using ParquetSharp;
+using Encoding = System.Text.Encoding;
 
 namespace Analytics.Actors.Tests.Examples;
 
@@ -21,7 +20,7 @@ public sealed class ParquetTableTests : IDisposable
     public void Dispose() => Directory.Delete(folder, true);
 
     [Fact]
-    public async Task Every_pair_of_value_types_reads_back_unchanged()
+    public void Every_pair_of_value_types_reads_back_unchanged()
     {
         var (random, path) = (TestSeed.Random(0), Path.Combine(folder, "table"));
         var columns = Families.SelectMany(first => Families.Select(second => (First: first, Second: second,
@@ -44,12 +43,12 @@ public sealed class ParquetTableTests : IDisposable
                 table.EndRow();
             }
 
-            await table.CompleteAsync(CancellationToken.None);
+            table.Complete(CancellationToken.None);
             jsonColumns = [.. table.JsonColumns];
         }
 
         Directory.GetFiles(folder).ShouldBe([path]);
-        var read = await ReadAsync(path);
+        var read = Read(path);
         foreach (var (number, column) in columns.Index())
         {
             var name = $"c.{number}";
@@ -63,42 +62,37 @@ public sealed class ParquetTableTests : IDisposable
         }
     }
 
-    /// <summary>Reads every column as JSON values, from the definition and repetition levels in the file.</summary>
-    internal static async Task<Dictionary<string, List<JsonNode?>>> ReadAsync(string path)
+    /// <summary>Reads every column as JSON values. The library assembles the lists from the levels in the file.</summary>
+    internal static Dictionary<string, List<JsonNode?>> Read(string path)
     {
-        await using var reader = await ParquetReader.CreateAsync(path);
-        var columns = reader.Schema.Fields.ToDictionary(field => field.Name, _ => new List<JsonNode?>());
-        for (var index = 0; index < reader.RowGroupCount; index++)
+        using var reader = new ParquetFileReader(path);
+        var names = Array.ConvertAll(reader.FileMetaData.Schema.GroupNode.Fields, field => field.Name);
+        var columns = names.ToDictionary(name => name, _ => new List<JsonNode?>());
+        for (var index = 0; index < reader.FileMetaData.NumRowGroups; index++)
         {
-            using var group = reader.OpenRowGroupReader(index);
-            foreach (var (top, field) in reader.Schema.Fields.Zip(reader.Schema.GetDataFields()))
+            using var group = reader.RowGroup(index);
+            foreach (var (column, name) in names.Index())
             {
-                var rows = columns[top.Name];
-                await (field.ClrType == typeof(double) ? AppendAsync<double>(group, field, rows, value => value)
-                    : field.ClrType == typeof(long) ? AppendAsync<long>(group, field, rows, value => value)
-                    : field.ClrType == typeof(bool) ? AppendAsync<bool>(group, field, rows, value => value)
-                    : field.ClrType == typeof(DateTime) ? AppendAsync<DateTime>(group, field, rows, FormatTime)
-                    : AppendAsync<ReadOnlyMemory<char>>(group, field, rows, value => value.ToString()));
+                using var values = group.Column(column).LogicalReader();
+                columns[name].AddRange(values.Apply(new JsonRows()));
             }
         }
 
         return columns;
     }
 
-    private static JsonNode FormatTime(DateTime time) => FormattableString.Invariant($"{time:yyyy-MM-dd HH:mm:ss}");
-
-    private static async Task AppendAsync<T>(ParquetRowGroupReader group, DataField field, List<JsonNode?> rows, Func<T, JsonNode> convert) where T : struct
+    private sealed class JsonRows : ILogicalColumnReaderVisitor<List<JsonNode?>>
     {
-        var count = (int)group.GetMetadata(field)!.MetaData!.NumValues;
-        var (values, definitions, repetitions, next) = (new T[count], new int[count], new int[count], 0);
-        await group.ReadRawAsync<T>(field, values, definitions, field.MaxRepetitionLevel > 0 ? repetitions : default(Memory<int>?));
-        foreach (var (definition, repetition) in definitions.Zip(repetitions))
+        public List<JsonNode?> OnLogicalColumnReader<T>(LogicalColumnReader<T> columnReader) => [.. columnReader.Select(value => ToJson(value))];
+
+        private static JsonNode? ToJson(object? value) => value switch
         {
-            var node = definition == field.MaxDefinitionLevel ? convert(values[next++]) : definition % 2 == 1 ? new JsonArray() : null;
-            for (var depth = definition / 2; depth > repetition; depth--) node = new JsonArray(node);
-            IList<JsonNode?> list = rows;
-            for (var depth = 0; depth < repetition; depth++) list = list[^1]!.AsArray();
-            list.Add(node);
-        }
+            Array list => new JsonArray([.. list.Cast<object?>().Select(ToJson)]),
+            DateTime time => FormattableString.Invariant($"{time:yyyy-MM-dd HH:mm:ss}"),
+            double number => number,
+            long integer => integer,
+            bool flag => flag,
+            _ => (string?)value,
+        };
     }
 }

@@ -6,7 +6,6 @@ using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.RecordFiles;
-using Parquet.Serialization;
 
 namespace Analytics.Actors.Tests.SavedFiles;
 
@@ -46,6 +45,7 @@ public sealed class TableTests : IDisposable
     [InlineData("stationId,at,kw\n007,2024-01-13 01:00:00,1234.5\n12,2024-01-02 01:00:00,1.125")]
     [InlineData("\uFEFFsep=;\r\nStation ID; AT ;KW\r\n=\"007\";13/01/2024 01:00;1.234,5\r\n;;\r\n12;02/01/2024 01:00;1,125\r\n")]
     [InlineData("Export, January\n\nstationId\tat\tkw\n007\t1/13/2024 1:00 AM\t1,234.5\nstationId\tat\tkw\n12\t1/2/2024 1:00 AM\t1.125\n")]
+    [InlineData("\"Export of January\n\"Station\nID\";at;\"k\r\nW\"\n007;2024-01-13 01:00:00;1234,5\n12;2024-01-02 01:00:00;1,125")]
     [InlineData(",stationId,at,kw,\r0,007,2024-01-13 01:00:00,\"1 234,5\",\r1,12,2024-01-02 01:00:00,\"1,125\",\r")]
     public void Ways_to_save_a_table_give_the_same_records(string text)
     {
@@ -72,13 +72,17 @@ public sealed class TableTests : IDisposable
     [InlineData("stationId;at;kw\n1;2024-01-01;7\n1;2024-01-02;1.234", "t.csv:3: column kw: the number \"1.234\" can mean 1.234 or 1234")]
     [InlineData("stationId,at,kw\n1,2024-01-01,1,5", "t.csv:2: the row has 4 values, but the header in line 1 has 3")]
     [InlineData("stationId,at,kw\n1,2024-01-01,\"1\n2,2024-01-01,1\n", "t.csv:2: the row has a quote that is never closed")]
+    [InlineData("stationId,at,kw\n1,2024-01-01,\"12", "t.csv:2: the row has a quote that is never closed")]
+    [InlineData("stationId,\"at,kw\n1,2024-01-01,12\n", "t.csv:1: the row has a quote that is never closed")]
+    [InlineData("stationId,x,at,kw\na,\"big,2024-01-01,1\nb,x,2024-01-01,2\nc,\"small,2024-01-01,3", "t.csv:2: the row has a quote that is still open")]
     [InlineData("stationId,at,kw\n4.40305E+15,2024-01-01,1", "the id 4.40305E+15 has been rounded")]
     [InlineData("stationId,at,kw,kw\n1,2024-01-01,1,2", "both set the field kw")]
     [InlineData("stationId,when,kw\n1,2024-01-01,1", "needs a column for the event time. Name that column at.")]
     [InlineData("stationId,at,power\n1,2024-01-01,1", "one of the topic's series: guns.gunKw, kw")]
     [InlineData("time,1,2\n2024-01-01,1,2", "pass --wide FIELD")]
     [InlineData("PK\u0003\u0004", "Save the sheet as CSV")]
-    [InlineData("PAR1 truncated", "cannot read the Parquet file")]
+    [InlineData("PAR1 truncated", "It may be truncated or damaged")]
+    [InlineData("PARE\0\0\0\0\0\0\0\0\u0004\0\0\0PARE", "cannot read the Parquet file: it is encrypted")]
     public void An_unusable_table_is_rejected_with_the_cause(string text, string message) =>
         Should.Throw<BadArgumentsException>(() => Read(Write("t.csv", text))).Message.ShouldContain(message);
 
@@ -125,20 +129,30 @@ public sealed class TableTests : IDisposable
         Read(Write("t.csv", "stationId,at,kw\nA,2924-01-13 01:00,1\nA,2024-01-13 01:00,1")).Select(line => line.VirtualTimeMs).ShouldBe([StartMs, StartMs]);
 
     [Fact]
-    public async Task Parquet_keeps_types_nulls_and_lists()
+    public void Parquet_keeps_types_nulls_and_lists()
     {
-        var at = DateTime.UnixEpoch.AddMilliseconds(StartMs);
-        var file = Path.Combine(folder.FullName, "rows.data");
-        ParquetRow[] rows =
-        [
-            new() { StationId = 7, At = at.AddHours(1), Kw = null, Guns = [new() { GunNo = "01", GunKw = 0.1f }, new() { GunNo = "02" }] },
-            new() { StationId = 8, At = at, Kw = 1.25m },
-        ];
-        await ParquetSerializer.SerializeAsync(rows, file);
-        var lines = Read(file);
+        var lines = Read(ParquetInputTests.Fixture("power"));
         lines.Select(line => line.TimestampMs).ShouldBe([StartMs, StartMs + 3_600_000]);
         JsonNode.Parse(lines[0].Value)!["rows"]![0]!["kw"]!.GetValue<double>().ShouldBe(1.25);
         Value(lines[1]).ShouldBe("""{"rows":[{"stationId":"7","at":"2024-01-13 01:00:00Z","guns":{"gunNo":["01","02"],"gunKw":[0.1,null]}}]}""");
+    }
+
+    [Fact]
+    public void Quotes_that_may_hide_rows_cause_one_warning()
+    {
+        using var error = new StringWriter();
+        var file = Write("t.csv", "stationId,note,at,kw\na,\"two\nlines\",2024-01-13,1\nb,\",2024-01-13,2\nc,\",2024-01-13,3\n");
+        Read(file, new() { Error = error }).Count.ShouldBe(2);
+        error.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries).ShouldHaveSingleItem().ShouldContain("t.csv:4: the row has a quoted value from line 4 to line 5");
+    }
+
+    [Theory]
+    [InlineData("", "x", "line 2, column 1: the row is longer than the limit of 16 MB")]
+    [InlineData("\"", "x\n", "t.csv:2: the row has a quote that is not closed within the limit of 16 MB")]
+    public void A_row_beyond_the_limit_is_rejected_with_the_cause(string opening, string end, string message)
+    {
+        var text = $"stationId,at,kw\n1,2024-01-01,{opening}{string.Concat(Enumerable.Repeat(end.PadLeft(1024, 'x'), 17 * 1024))}";
+        Should.Throw<BadArgumentsException>(() => Read(Write("t.csv", text))).Message.ShouldContain(message);
     }
 
     [Fact]
@@ -217,19 +231,5 @@ public sealed class TableTests : IDisposable
         var file = Path.Combine(folder.FullName, name);
         File.WriteAllBytes(file, bytes);
         return file;
-    }
-
-    public sealed class ParquetRow
-    {
-        public long StationId { get; set; }
-        public DateTime At { get; set; }
-        public decimal? Kw { get; set; }
-        public List<ParquetGun>? Guns { get; set; }
-    }
-
-    public sealed class ParquetGun
-    {
-        public string? GunNo { get; set; }
-        public float? GunKw { get; set; }
     }
 }
