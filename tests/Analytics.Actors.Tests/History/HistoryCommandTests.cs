@@ -71,6 +71,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
         forecasts.Select(entry => ((long)entry["forecast_start"]!, (int)entry["result"]!["next"]![0]!)).Order()
             .ShouldBe(Sent.Select(hour => (firstMs + (hour + 1) * 3_600_000L, hour + 101)));
 
+        (await CommandRun.AtAsync(node, "history", "0", "--module", "latest", "--spreadsheet")).Output.ShouldContain("\n\"=\"\"0\"\"\",");
         var csv = await CommandRun.AtAsync(node, "history", "0", "--module", "latest", "--since", "1h", "--csv");
         csv.Lines[0].ShouldEndWith(",result.negated,result.note");
         csv.Lines.Skip(1).ShouldAllBe(line => line.StartsWith("0,latest,", StringComparison.Ordinal));
@@ -100,6 +101,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
         }
 
         (await CommandRun.AtAsync(node, "history", "0", "--json", "--csv")).Error.ShouldContain("cannot be combined");
+        (await CommandRun.AtAsync(node, "history", "0", "--json", "--spreadsheet")).Error.ShouldContain("cannot be combined with --spreadsheet");
         (await CommandRun.AtAsync(node, "history", "nobody")).Output.ShouldContain("Station \"NOBODY\" has no stored results.");
     }
 

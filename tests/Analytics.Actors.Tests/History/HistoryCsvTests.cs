@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.Cli.Administration;
 
 namespace Analytics.Actors.Tests.History;
@@ -40,6 +41,29 @@ public class HistoryCsvTests
         output.ShouldBe($"{Header},result.note\n{cell}{Leading[2..]},{cell}\n");
     }
 
+    [Theory]
+    [InlineData("007")]
+    [InlineData("12E3")]
+    [InlineData("4403050000000000001")]
+    public async Task An_id_that_a_spreadsheet_would_change_stays_exact_and_causes_a_warning(string id)
+    {
+        var (output, error) = await WriteAsync(id, "{}");
+        output.ShouldBe($"{Header}\n{id}{Leading[2..]}\n");
+        error.ShouldContain("pass --spreadsheet");
+    }
+
+    [Fact]
+    public async Task For_a_spreadsheet_text_is_a_string_formula_and_numbers_stay_numbers()
+    {
+        var longText = new string('x', 256);
+        var (output, error) = await WriteAsync(true, "007", JsonSerializer.Serialize(new { a = "1-2", b = "\"&A1&\"", c = 7, d = $"={longText}" }));
+        output.ShouldStartWith($"\uFEFF{Header}", Case.Sensitive);
+        var cells = CsvText.Rows([output], ',').Last().Values;
+        cells[0].ShouldBe("=\"007\"");
+        cells[^4..].ShouldBe(["=\"1-2\"", "=\"\"\"&A1&\"\"\"", "7", $"'={longText}"]);
+        error.ShouldBeEmpty();
+    }
+
     [Fact]
     public async Task Results_with_too_many_different_fields_are_written_as_JSON()
     {
@@ -52,13 +76,15 @@ public class HistoryCsvTests
     [Fact]
     public async Task An_empty_history_has_a_header() => (await WriteAsync("S1")).Output.ShouldBe($"{Header}\n");
 
-    private static async Task<(string Output, string Error)> WriteAsync(string station, params string[] results)
+    private static Task<(string Output, string Error)> WriteAsync(string station, params string[] results) => WriteAsync(false, station, results);
+
+    private static async Task<(string Output, string Error)> WriteAsync(bool isForSpreadsheet, string station, params string[] results)
     {
         using StringWriter output = new(), error = new();
         await HistoryCsv.WriteAsync(station, [.. results.Select(result => JsonElement.Parse($$"""
             {"module":"m","time":1763000000000,"batch_id":"T:0:1","revision":1,"version":null,"recomputed":false,"window_start":null,
             "forecast_start":1763002800000,"result":{{result}}}
-            """))], output, error);
+            """))], isForSpreadsheet, output, error);
         return (output.ToString(), error.ToString());
     }
 }

@@ -26,15 +26,23 @@ internal sealed class HistoryCommand(CliContext context)
 
     private readonly TimeRangeOptions times = new("Print the results of records");
     private readonly Option<bool> csv = new("--csv") { Description = "Print the results as CSV, with one column per value." };
+    private readonly Option<bool> spreadsheet = new("--spreadsheet")
+    {
+        Description = "Print CSV in which a spreadsheet keeps text, such as the id 007, unchanged.",
+    };
 
     public Command Command()
     {
-        var command = new Command("history", "Print a station's past results, oldest first.") { station, module, times.Since, times.Until, csv };
+        var command = new Command("history", "Print a station's past results, oldest first.")
+        {
+            station, module, times.Since, times.Until, csv, spreadsheet,
+        };
         var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
-            if (parse.GetValue(csv) && view.AsJson(parse))
-                throw new BadArgumentsException("--json cannot be combined with --csv. Remove one of the two options.");
+            if (IsCsv(parse) && view.AsJson(parse))
+                throw new BadArgumentsException(
+                    $"--json cannot be combined with {(parse.GetValue(csv) ? csv : spreadsheet).Name}. Remove one of the two options.");
             return view.WithNodeAsync(parse, node => RunAsync(parse, view, node, cancellation));
         });
         HelpWithExamples.AddTo(command, """
@@ -48,6 +56,8 @@ internal sealed class HistoryCommand(CliContext context)
             """);
         return command;
     }
+
+    private bool IsCsv(ParseResult parse) => parse.GetValue(csv) || parse.GetValue(spreadsheet);
 
     private async Task<int> RunAsync(ParseResult parse, ApiView view, NodeClient node, CancellationToken cancellation)
     {
@@ -64,7 +74,7 @@ internal sealed class HistoryCommand(CliContext context)
         path += FormattableString.Invariant($"&since={range.SinceMs}&until={range.UntilMs}&limit={JsonResponses.MaxItems}");
         if (await ReadAsync(node, path, cancellation).ConfigureAwait(false) is not ({ } id, { } results)) return CommandRoot.Failed;
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
-        if (parse.GetValue(csv)) await HistoryCsv.WriteAsync(id, results, output, error).ConfigureAwait(false);
+        if (IsCsv(parse)) await HistoryCsv.WriteAsync(id, results, parse.GetValue(spreadsheet), output, error).ConfigureAwait(false);
         else if (view.AsJson(parse)) await output.WriteLineAsync(JsonSerializer.Serialize(new { station = id, results }, Readable)).ConfigureAwait(false);
         else await output.WriteLineAsync(results.Count > 0 ? Table(results) : view.Fit(Empty(id, range))).ConfigureAwait(false);
         return CommandRoot.Done;

@@ -13,6 +13,9 @@ internal static partial class HistoryCsv
     // Results whose field names vary would otherwise make the output grow with the square of their number.
     private const int ColumnsMax = 2_000;
 
+    // Excel's limit for a string in a formula.
+    private const int FormulaCharsMax = 255;
+
     private static readonly string[] Leading =
         ["station_id", "module", "time", "batch_id", "revision", "version", "recomputed", "window_start", "forecast_start"];
 
@@ -23,8 +26,15 @@ internal static partial class HistoryCsv
     };
 
     /// <param name="entries">The items of the history route's <c>results</c>.</param>
-    public static async Task WriteAsync(string station, IReadOnlyList<JsonElement> entries, TextWriter output, TextWriter error)
+    /// <param name="isForSpreadsheet">True to write text in a form that spreadsheets do not convert to numbers or dates.</param>
+    public static async Task WriteAsync(string station, IReadOnlyList<JsonElement> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
     {
+        Func<string, string> text = isForSpreadsheet ? AsFormula : AsText;
+        // Without a byte order mark, Excel does not read a file as UTF-8.
+        if (isForSpreadsheet) await output.WriteAsync('\uFEFF').ConfigureAwait(false);
+        else if (ChangedAsNumber().IsMatch(station))
+            await error.WriteLineAsync($"A spreadsheet would change the id {station} into a number. For a spreadsheet, pass --spreadsheet instead of --csv.")
+                .ConfigureAwait(false);
         var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels)).First(layout => layout.Root is not null);
         if (depth < int.MaxValue)
             await error.WriteLineAsync($"The results have more than {ColumnsMax} different values, so lists and objects are written as JSON.")
@@ -37,15 +47,15 @@ internal static partial class HistoryCsv
         foreach (var entry in entries)
         {
             var cells = new string?[names.Count];
-            cells[0] = AsText(station);
+            cells[0] = text(station);
             for (var index = 1; index < Leading.Length; index++)
             {
                 var value = entry.GetProperty(Leading[index]);
                 var isTime = Leading[index] is "time" or "forecast_start" && value.ValueKind == JsonValueKind.Number;
-                cells[index] = isTime ? Time(value.GetInt64()) : Cell(value);
+                cells[index] = isTime ? Time(value.GetInt64()) : Cell(value, text);
             }
 
-            root.Visit(entry.GetProperty("result"), depth, (column, value) => cells[column.Index] = Cell(value));
+            root.Visit(entry.GetProperty("result"), depth, (column, value) => cells[column.Index] = Cell(value, text));
             await WriteRowAsync(cells).ConfigureAwait(false);
         }
 
@@ -81,16 +91,25 @@ internal static partial class HistoryCsv
         ? DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
         : RecordTimestamp.Format(ms);
 
-    private static string Cell(JsonElement value) => value.ValueKind switch
+    private static string Cell(JsonElement value, Func<string, string> text) => value.ValueKind switch
     {
         JsonValueKind.Null => "",
-        JsonValueKind.String => AsText(value.GetString()!),
+        JsonValueKind.String => text(value.GetString()!),
         _ => value.GetRawText(),
     };
 
     // A leading apostrophe keeps a spreadsheet from evaluating the text as a formula. A negative number is not a formula.
     private static string AsText(string text) =>
         (text is ['\t' or '\r', ..] || text.AsSpan().TrimStart() is ['=' or '+' or '-' or '@', ..]) && !NegativeNumber().IsMatch(text) ? $"'{text}" : text;
+
+    // Spreadsheets convert 007 and 1-2 even in quotes, and show a leading apostrophe. Only a formula that is a string keeps such text unchanged.
+    private static string AsFormula(string text) => text.Length is 0 or > FormulaCharsMax || text.Any(char.IsControl)
+        ? AsText(text)
+        : $"=\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+
+    // A number loses its leading zeros, its digits after the fifteenth, and the spelling of its exponent.
+    [GeneratedRegex(@"^(0[0-9]+|[0-9]{16,}|[0-9]+[eE][0-9]+)\z")]
+    private static partial Regex ChangedAsNumber();
 
     [GeneratedRegex(@"^-[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?\z")]
     private static partial Regex NegativeNumber();
