@@ -9,12 +9,12 @@ namespace Analytics.Actors.Core.Records.Ocpp;
 /// An invalid value is left out, because its message may also start or stop a transaction.</remarks>
 internal sealed class MeterValueReader
 {
-    private const int Phases = 3, Energy = 0, Power = Phases + 1, Interval = 2 * (Phases + 1), Slots = 3 * (Phases + 1);
+    private const int Phases = 3, Energy = 0, Power = Phases + 1, Interval = 2 * (Phases + 1), Aligned = 3 * (Phases + 1), Slots = 4 * (Phases + 1);
     private const int BeginRank = 1, CurrentRank = 3;
 
     // For each measurand: the total and the three phases, each with the rank of the sampled value that it came from.
     private readonly (double Value, int Rank)[] element = new (double, int)[Slots], merged = new (double, int)[Slots];
-    private bool hasCurrentValue, isClockAligned;
+    private bool hasCurrentValue, isFinal;
 
     /// <summary>Reads the list at which the reader stands. A reading without a time gets <see cref="long.MinValue"/>.</summary>
     public void Read(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, OcppMessage into)
@@ -24,23 +24,24 @@ internal sealed class MeterValueReader
         var isList = reader.TokenType == JsonTokenType.StartArray;
         if (!isList && reader.TokenType != JsonTokenType.StartObject) throw new OcppFormatException("The meter values are not a list.");
         Array.Clear(merged);
-        var (mergedMs, isMergedAligned) = ((long?)null, false);
+        var (mergedMs, isMergedFinal) = ((long?)null, false);
         while (isList ? reader.NextObject() : reader.TokenType == JsonTokenType.StartObject)
         {
             if (ReadElement(ref reader, json, into) is not { } timeMs) continue;
             // Some chargers send each phase or measurand as its own element with the same time.
-            if (timeMs != mergedMs && mergedMs is { } previousMs) Flush(previousMs, isMergedAligned, into);
-            (mergedMs, isMergedAligned) = (timeMs, isClockAligned || (isMergedAligned && timeMs == mergedMs));
+            if (timeMs != mergedMs && mergedMs is { } previousMs) Flush(previousMs, isMergedFinal, into);
+            (mergedMs, isMergedFinal) = (timeMs, isFinal || (isMergedFinal && timeMs == mergedMs));
             for (var slot = 0; slot < Slots; slot++)
                 if (element[slot].Rank > merged[slot].Rank) merged[slot] = element[slot];
         }
 
-        if (mergedMs is { } lastMs) Flush(lastMs, isMergedAligned, into);
+        if (mergedMs is { } lastMs) Flush(lastMs, isMergedFinal, into);
     }
 
-    private void Flush(long timeMs, bool isAligned, OcppMessage into)
+    private void Flush(long timeMs, bool isFinalInterval, OcppMessage into)
     {
-        into.Readings.Add(new MeterReading(timeMs, Total(Energy), Math.Max(0, Total(Power)), Math.Max(0, Total(Interval)), isAligned));
+        into.Readings.Add(new MeterReading(
+            timeMs, Total(Energy), Math.Max(0, Total(Power)), Math.Max(0, Total(Interval)), Math.Max(0, Total(Aligned)), isFinalInterval));
         Array.Clear(merged);
     }
 
@@ -57,7 +58,7 @@ internal sealed class MeterValueReader
     private long? ReadElement(ref Utf8JsonReader reader, ReadOnlySpan<byte> json, OcppMessage into)
     {
         Array.Clear(element);
-        hasCurrentValue = isClockAligned = false;
+        hasCurrentValue = isFinal = false;
         var (timeMs, badTime) = ((long?)null, (string?)null);
         while (reader.NextField(out var name))
         {
@@ -94,6 +95,7 @@ internal sealed class MeterValueReader
         var isBegin = context.SequenceEqual("Transaction.Begin"u8);
         hasCurrentValue |= !isBegin;
         var first = SlotOf(measurand, unit);
+        if (first == Interval && context.SequenceEqual("Sample.Clock"u8)) first = Aligned;
         // The location Upstream of OCPP 2.1 is the grid connection of the site.
         if (first < 0 || phase < 0 || isSigned || value.IsEmpty || location.SequenceEqual("Upstream"u8)) return;
         var isOutlet = location.IsEmpty || location.SequenceEqual("Outlet"u8);
@@ -108,7 +110,7 @@ internal sealed class MeterValueReader
         if (isBegin && first + phase == Energy && (isOutlet || double.IsNaN(into.BeginKwh))) into.BeginKwh = scaled;
         if (rank <= element[first + phase].Rank) return;
         element[first + phase] = (scaled, rank);
-        if (first == Interval) isClockAligned = context.SequenceEqual("Sample.Clock"u8);
+        if (first == Interval) isFinal = context.SequenceEqual("Transaction.End"u8);
     }
 
     // A signed value in the Open Charge Metering Format often lacks its format field. "NaN" stands for a meter that did not answer.

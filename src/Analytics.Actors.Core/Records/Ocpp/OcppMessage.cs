@@ -14,13 +14,16 @@ internal enum TransactionEventType { Updated, Started, Ended }
 
 /// <summary>The values of one <c>meterValue</c>. NaN means that the value is absent.</summary>
 /// <param name="EnergyKwh">The import register.</param>
-/// <param name="IntervalKwh">The energy of the interval that ends at this time.</param>
-/// <param name="IsClockAligned">True if the interval belongs to the clock-aligned series.</param>
+/// <param name="IntervalKwh">The energy of the periodic or final interval that ends at this time.</param>
+/// <param name="AlignedKwh">The energy of the clock-aligned interval that starts or ends at this time.</param>
+/// <param name="IsFinal">True if <paramref name="IntervalKwh"/> has the context <c>Transaction.End</c>.</param>
 internal readonly record struct MeterReading(
-    long TimeMs, double EnergyKwh = double.NaN, double PowerKw = double.NaN, double IntervalKwh = double.NaN, bool IsClockAligned = false)
+    long TimeMs, double EnergyKwh = double.NaN, double PowerKw = double.NaN, double IntervalKwh = double.NaN, double AlignedKwh = double.NaN,
+    bool IsFinal = false)
 {
     public bool HasRegister => !double.IsNaN(EnergyKwh);
-    public bool HasValue => HasRegister || !double.IsNaN(PowerKw) || !double.IsNaN(IntervalKwh);
+    public bool HasInterval => !double.IsNaN(IntervalKwh) || !double.IsNaN(AlignedKwh);
+    public bool HasValue => HasRegister || !double.IsNaN(PowerKw) || HasInterval;
 }
 
 /// <summary>The <c>AvailabilityState</c> of a connector from a <c>NotifyEvent</c>, which replaces <c>StatusNotification</c> in OCPP 2.1.</summary>
@@ -28,7 +31,10 @@ internal readonly record struct ConnectorEvent(int Evse, int Connector, string S
 
 /// <summary>A fault of a component, or its end, from an OCPP 2 <c>NotifyEvent</c>.</summary>
 /// <param name="Evse">0 for the charger itself.</param>
-internal readonly record struct ComponentEvent(int Evse, string Component, bool IsFault, long? TimeMs);
+/// <param name="Component">The names of the component and its variable, as <c>COMPONENT.VARIABLE</c>.</param>
+/// <param name="Instance">The connector and the instances of the component and the variable.</param>
+/// <param name="Monitor">Empty if the event applies to all monitors of the variable.</param>
+internal readonly record struct ComponentEvent(int Evse, string Component, string Instance, string Monitor, bool IsFault, long? TimeMs);
 
 /// <summary>The fields of one OCPP-J message that the views use, for all versions. The instance is reused for the next message.</summary>
 internal sealed class OcppMessage

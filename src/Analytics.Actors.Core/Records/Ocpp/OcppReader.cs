@@ -15,6 +15,8 @@ internal sealed class OcppReader
     private static readonly (byte[] Name, OcppAction Action)[] Actions =
         [.. Enum.GetValues<OcppAction>().Where(action => action > OcppAction.Result).Select(action => (Encoding.UTF8.GetBytes(action.ToString()), action))];
 
+    private static readonly string[] StatusComponents = ["Connector", "EVSE", "ChargingStation"], FaultFlags = ["Problem", "Tripped", "Overload", "Fallback"];
+
     private readonly MeterValueReader meterValues = new();
     private bool hasSnakeCase;
 
@@ -121,47 +123,58 @@ internal sealed class OcppReader
         }
     }
 
+    // The schema declares the names and instances of components and variables as case-insensitive.
     private void ReadEvents(ref Utf8JsonReader reader, ReadOnlySpan<byte> json)
     {
         while (reader.NextObject())
         {
-            var (component, variable, evse, connector, value, isAlert, isCleared, timeMs) = ("", "", 0, 0, "", false, false, (long?)null);
+            Named component = Named.None, variable = Named.None;
+            string value = "", monitor = "";
+            bool isAlert = false, isCleared = false;
+            long? timeMs = null;
             while (reader.NextField(out var name))
             {
                 var isObject = reader.TokenType == JsonTokenType.StartObject;
-                if (isObject && name.SequenceEqual("component"u8)) (component, evse, connector) = ReadNamed(ref reader);
-                else if (isObject && name.SequenceEqual("variable"u8)) variable = ReadNamed(ref reader).Name;
+                if (isObject && name.SequenceEqual("component"u8)) component = ReadNamed(ref reader);
+                else if (isObject && name.SequenceEqual("variable"u8)) variable = ReadNamed(ref reader);
                 else if (name.SequenceEqual("actualValue"u8)) value = Encoding.UTF8.GetString(reader.Scalar());
+                else if (name.SequenceEqual("variableMonitoringId"u8)) monitor = reader.Text();
                 else if (name.SequenceEqual("trigger"u8)) isAlert = reader.Scalar().SequenceEqual("Alerting"u8);
                 else if (name.SequenceEqual("cleared"u8) && !isObject) isCleared = reader.TokenType == JsonTokenType.True;
                 else if (name.SequenceEqual("timestamp"u8)) timeMs = reader.Time(json);
                 else reader.Skip();
             }
 
-            if (variable == "AvailabilityState" && component is "Connector" or "EVSE" or "ChargingStation" && value.Length is > 0 and <= 64)
+            if (variable.Name.Equals("AvailabilityState", StringComparison.OrdinalIgnoreCase) && value.Length is > 0 and <= 64
+                && StatusComponents.Contains(component.Name, StringComparer.OrdinalIgnoreCase))
             {
-                Message.Statuses.Add(new ConnectorEvent(evse, connector, value, timeMs));
+                Message.Statuses.Add(new ConnectorEvent(component.Evse, component.Connector, value, timeMs));
                 continue;
             }
 
-            var isFlag = variable is "Problem" or "Tripped" or "Overload" or "Fallback";
+            var isFlag = FaultFlags.Contains(variable.Name, StringComparer.OrdinalIgnoreCase);
             if (!isFlag && !isAlert && !isCleared) continue;
-            var isFault = !isCleared && (!isFlag || value.Equals("true", StringComparison.OrdinalIgnoreCase));
-            Message.Events.Add(new ComponentEvent(evse, $"{component}.{variable}", isFault, timeMs));
+            // A flag that is off has no fault, whichever monitor has reported it.
+            var isOff = isFlag && !value.Equals("true", StringComparison.OrdinalIgnoreCase);
+            var instance = FormattableString.Invariant($"{component.Connector}\n{component.Instance}\n{variable.Instance}");
+            Message.Events.Add(
+                new ComponentEvent(component.Evse, $"{component.Name}.{variable.Name}", instance, isOff ? "" : monitor, !isCleared && !isOff, timeMs));
         }
     }
 
-    private static (string Name, int Evse, int Connector) ReadNamed(ref Utf8JsonReader reader)
+    private static Named ReadNamed(ref Utf8JsonReader reader)
     {
-        var (text, evse) = ("", default((int? Id, int? Connector)));
+        string text = "", instance = "";
+        (int? Id, int? Connector) evse = default;
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("name"u8)) text = reader.Text();
+            else if (name.SequenceEqual("instance"u8)) instance = reader.Text();
             else if (name.SequenceEqual("evse"u8) && reader.TokenType == JsonTokenType.StartObject) evse = ReadEvse(ref reader);
             else reader.Skip();
         }
 
-        return (text, evse.Id ?? 0, evse.Connector ?? 0);
+        return new Named(text, instance, evse.Id ?? 0, evse.Connector ?? 0);
     }
 
     private static (int? Id, int? Connector) ReadEvse(ref Utf8JsonReader reader)
@@ -194,4 +207,10 @@ internal sealed class OcppReader
         { Action: OcppAction.TransactionEvent, TransactionId.IsEmpty: true } => "transactionInfo.transactionId",
         _ => null,
     };
+
+    /// <summary>A component or a variable.</summary>
+    private readonly record struct Named(string Name, string Instance, int Evse, int Connector)
+    {
+        public static Named None => new("", "", 0, 0);
+    }
 }

@@ -18,6 +18,8 @@ internal enum ChargerTraits
     StopsWithoutRegister = 32,
     PeriodicIntervals = 64,
     OutOfOrder = 128,
+    StopsWithAllIntervals = 256,
+    StopsWithLastInterval = 512,
 }
 
 /// <summary>The state of one charger and the message that is being processed, as all parts of the OCPP protocol share them.</summary>

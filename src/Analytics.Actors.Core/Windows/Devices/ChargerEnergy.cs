@@ -27,24 +27,32 @@ internal static class ChargerEnergy
         return isChanged;
     }
 
-    /// <summary>Notes a reading without a register. Returns true if the state must be checkpointed.</summary>
-    public static bool NoteSample(TransactionState transaction, in MeterReading reading)
+    /// <summary>Notes the power of a reading without a register. Returns true if the state must be checkpointed.</summary>
+    public static bool NotePower(TransactionState transaction, in MeterReading reading)
     {
-        if (!reading.HasValue || transaction.StartKwh > 0 || transaction.LastKwh > 0) return false;
+        if (double.IsNaN(reading.PowerKw) || transaction.StartKwh > 0 || transaction.LastKwh > 0) return false;
+        if (SampleAt(transaction, reading.TimeMs) is not { HasPowerKw: false } sample) return false;
+        sample.PowerKw = reading.PowerKw;
+        return true;
+    }
+
+    /// <summary>Finds or adds the sample of a time. Returns null if that time has already been merged into the oldest sample.</summary>
+    public static TransactionSample? SampleAt(TransactionState transaction, long timeMs)
+    {
         var samples = transaction.Samples;
         var index = samples.Count;
-        while (index > 0 && samples[index - 1].TimeMs >= reading.TimeMs) index--;
-        if ((index == 0 && samples.Count >= SamplesMax) || (index < samples.Count && samples[index].TimeMs == reading.TimeMs)) return false;
-        samples.Insert(index, new TransactionSample { TimeMs = reading.TimeMs });
-        if (!double.IsNaN(reading.PowerKw)) samples[index].PowerKw = reading.PowerKw;
-        if (!double.IsNaN(reading.IntervalKwh)) samples[index].IntervalKwh = reading.IntervalKwh;
-        if (samples.Count <= SamplesMax) return true;
+        while (index > 0 && samples[index - 1].TimeMs >= timeMs) index--;
+        if (index <= 1 && samples.Count >= SamplesMax) return null;
+        if (index < samples.Count && samples[index].TimeMs == timeMs) return samples[index];
+        var added = new TransactionSample { TimeMs = timeMs };
+        samples.Insert(index, added);
+        if (samples.Count <= SamplesMax) return added;
 
         samples[1].EarlierKwh = EnergyUntil(samples[0], samples[1].TimeMs);
         if (samples[0].HasIntervalKwh) samples[1].IntervalKwh += samples[0].IntervalKwh;
         if (!samples[1].HasPowerKw) samples[1].PowerKw = samples[0].PowerKw;
         samples.RemoveAt(0);
-        return true;
+        return added;
     }
 
     /// <summary>Returns NaN if the energy is not known.</summary>
@@ -56,7 +64,7 @@ internal static class ChargerEnergy
         if (IsPlausible(grownKwh, session.StopMs) && (grownKwh > 0 || !usesFirst)) return grownKwh;
 
         var samples = session.Samples.Where(sample => sample.TimeMs <= session.StopMs).ToList();
-        if (samples.Exists(sample => sample.HasIntervalKwh)) return samples.Sum(sample => sample.IntervalKwh);
+        if (ChargerIntervals.TotalOf(session) is { } intervalsKwh) return intervalsKwh;
         if (samples.Count > 0) return samples.Select((sample, at) => EnergyUntil(sample, samples.ElementAtOrDefault(at + 1)?.TimeMs ?? session.StopMs)).Sum();
         return session is { HasStartKwh: true, StartKwh: 0, HasStopKwh: true, StopKwh: 0, FirstKwh: 0, LastMs: 0 } ? 0 : double.NaN;
 

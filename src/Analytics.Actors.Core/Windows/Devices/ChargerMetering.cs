@@ -15,6 +15,8 @@ internal readonly struct ChargerMetering(Charger charger)
     private ChargerTransactions Transactions => charger.Transactions;
     private ChargerSessions Sessions => new(charger);
     private ChargerRegisters Registers => new(charger);
+    private ChargerIntervals Intervals => new(charger);
+    private bool IsStop => Message.Action == OcppAction.StopTransaction || Message.EventType == TransactionEventType.Ended;
     private string? NamedGun => Message.Gun > 0 ? charger.UseGun(Message.Gun.Value) : null;
 
     public void Start()
@@ -169,6 +171,7 @@ internal readonly struct ChargerMetering(Charger charger)
         var lastKwh = last.EnergyKwh == 0 ? double.NaN : Registers.OfStop(transaction, charger.TimeMs, last.EnergyKwh);
         Sample(transaction.Gun, transaction, last with { EnergyKwh = lastKwh }, SamplePhase.Stop);
         if (transaction.HasStopMs && transaction.StopMs == charger.TimeMs) return;
+        Intervals.AddOfStop(transaction);
         transaction.StopMs = charger.TimeMs;
         if (!transaction.IsReported) transaction.StopReason = Message.StopReason;
         if (!double.IsNaN(meterKwh)) transaction.StopKwh = Registers.OfStop(transaction, charger.TimeMs, meterKwh);
@@ -181,7 +184,7 @@ internal readonly struct ChargerMetering(Charger charger)
     {
         if (transaction is not null && phase == SamplePhase.Active) reading = reading with { EnergyKwh = Registers.OfReading(transaction, reading) };
         if (transaction is not null && phase == SamplePhase.None) reading = reading with { EnergyKwh = Registers.OfUnnamedReading(transaction, reading) };
-        if (!double.IsNaN(reading.IntervalKwh) && !TryInterval(gun, reading)) reading = reading with { IntervalKwh = double.NaN };
+        if (reading.HasInterval && !IsStop) Intervals.Add(gun, transaction, reading);
         charger.Power(gun, reading with { IntervalKwh = double.NaN }, phase);
         if (transaction is not { IsReported: false } || !charger.Items.HasSessions) return;
 
@@ -191,17 +194,6 @@ internal readonly struct ChargerMetering(Charger charger)
         if (reading.HasRegister && (phase != SamplePhase.Start || reading.EnergyKwh > 0))
             charger.IsChanged |= ChargerEnergy.NoteRegister(transaction, reading, isDurable);
         else
-            charger.IsChanged |= ChargerEnergy.NoteSample(transaction, reading with { EnergyKwh = double.NaN });
-    }
-
-    // The periodic and the clock-aligned intervals cover the same energy, so only one series counts. An interval belongs to the time before its reading.
-    private bool TryInterval(string gun, in MeterReading reading)
-    {
-        if (reading.EnergyKwh > 0 || (reading.IsClockAligned && charger.Has(ChargerTraits.PeriodicIntervals))) return false;
-        if (reading.IntervalKwh == 0) return true;
-        var isEdge = Message.Action == OcppAction.StopTransaction || Message.EventType != TransactionEventType.Updated;
-        if (!reading.IsClockAligned && !isEdge) charger.Learn(ChargerTraits.PeriodicIntervals);
-        charger.Power(gun, new MeterReading(reading.TimeMs - 1, IntervalKwh: reading.IntervalKwh), SamplePhase.Active);
-        return true;
+            charger.IsChanged |= ChargerEnergy.NotePower(transaction, reading);
     }
 }

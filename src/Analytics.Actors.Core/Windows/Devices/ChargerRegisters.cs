@@ -34,12 +34,8 @@ internal readonly struct ChargerRegisters(Charger charger)
         return (offsetKwh > 0 && kwh > 0 && kwh < offsetKwh) || (offsetKwh < 0 && kwh >= -offsetKwh) ? Math.Round(kwh + offsetKwh, 9) : kwh;
     }
 
-    // On a topic without results, the start has no id until its transaction has stopped.
-    private TransactionState? StartOf(TransactionState transaction, long beforeMs)
-    {
-        var start = transaction.HasStartMs ? transaction : charger.Transactions.StartBefore(transaction.Gun, beforeMs);
-        return start is { HasStartKwh: true } && (transaction.HasStartMs || start is { Id: "", HasStopMs: false }) ? start : null;
-    }
+    private TransactionState? StartOf(TransactionState transaction, long beforeMs) =>
+        charger.Transactions.StartOf(transaction, beforeMs) is { HasStartKwh: true } start ? start : null;
 
     private double OffsetOf(TransactionState start, in MeterReading reading)
     {

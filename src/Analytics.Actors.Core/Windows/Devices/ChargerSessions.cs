@@ -29,7 +29,8 @@ internal readonly struct ChargerSessions(Charger charger)
         }
 
         transaction.Pending = charger.Origin.Hold("", [], charger.NowMs);
-        transaction.Pending.GuessMs = charger.NowMs + (transaction.HasStartMs ? Charger.ReorderWaitMs : charger.GuessWaitMs);
+        transaction.Pending.GuessMs = charger.NowMs + (new ChargerIntervals(charger).LacksLastInterval(transaction) ? ChargerIntervals.AlignedWaitMs
+            : transaction.HasStartMs ? Charger.ReorderWaitMs : charger.GuessWaitMs);
     }
 
     /// <summary>Sets the timers of the stops that a new start may belong to.</summary>

@@ -5,8 +5,6 @@ namespace Analytics.Actors.Core.Windows.Devices;
 /// <summary>Turns status notifications and component events into the items of the views <c>status</c> and <c>errors</c>.</summary>
 internal readonly struct ChargerStatuses(Charger charger)
 {
-    private const int EntriesMax = 200;
-
     // An EVSE has the status of its connector that comes last here. Using one connector makes the others unavailable.
     private static readonly string[] Precedence = ["Unavailable", "Faulted", "Available", "Reserved", "Occupied"];
 
@@ -24,7 +22,14 @@ internal readonly struct ChargerStatuses(Charger charger)
         foreach (var status in charger.Message.Statuses)
             isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", TimeOf(status.TimeMs));
         foreach (var fault in charger.Message.Events)
-            isChanged |= SetFault(fault.Evse, fault.Component, fault.IsFault ? fault.Component : "", TimeOf(fault.TimeMs));
+        {
+            isChanged |= SetFault(fault.Evse, new FaultState
+            {
+                Component = fault.Component, Instance = fault.Instance, Monitor = fault.Monitor,
+                Code = fault.IsFault ? fault.Component : "", TimeMs = TimeOf(fault.TimeMs),
+            });
+        }
+
         if (isChanged) ReportErrors();
 
         // An event cannot be newer than its message. A time in the future would hide all later events of the component.
@@ -54,7 +59,10 @@ internal readonly struct ChargerStatuses(Charger charger)
         }
 
         var code = errorCode is not ("" or "NoError") ? errorCode : status == "Faulted" ? status : "";
-        return SetFault(number, connector > 1 ? Charger.NameOf(connector.Value) : "", code, timeMs);
+        // Stored entries without an instance have an empty component for both an EVSE and its connector 1.
+        var fault = new FaultState { Component = connector > 1 ? Charger.NameOf(connector.Value) : "", Code = code, TimeMs = timeMs };
+        if (connector is not null) fault.Instance = Charger.NameOf(connector.Value);
+        return SetFault(number, fault);
     }
 
     // Connector 0 is the charger itself. A status that only a connector can have shows that a charger uses 0 for its only connector.
@@ -73,26 +81,22 @@ internal readonly struct ChargerStatuses(Charger charger)
 
     private (string Status, long TimeMs) StatusOfEvse(string gun, string connector, string status, long timeMs)
     {
-        Set(charger.State.Connectors, gun, connector, status, timeMs);
+        Set(charger.State.Connectors, new FaultState { Gun = gun, Component = connector, Code = status, TimeMs = timeMs });
         var all = charger.State.Connectors.Where(known => known.Gun == gun).ToList();
         return all.Count < 2 ? (status, timeMs) : (all.MaxBy(known => Array.IndexOf(Precedence, known.Code))!.Code, all.Max(known => known.TimeMs));
     }
 
     // The first status reports an empty list, so that modules can tell a healthy charger from an unknown one.
-    private bool SetFault(int number, string component, string code, long timeMs)
+    private bool SetFault(int number, FaultState fault)
     {
         var isFirst = charger.State.Faults.Count == 0;
-        return Set(charger.State.Faults, number == 0 ? "" : Charger.NameOf(number), component, code, timeMs) || isFirst;
+        fault.Gun = number == 0 ? "" : Charger.NameOf(number);
+        return Set(charger.State.Faults, fault) || isFirst;
     }
 
-    // Returns true if the code has changed. An older message changes nothing.
-    private bool Set(IList<FaultState> entries, string gun, string component, string code, long timeMs)
+    private bool Set(IList<FaultState> entries, FaultState update)
     {
-        var entry = entries.FirstOrDefault(known => known.Gun == gun && known.Component == component);
-        if (entry?.TimeMs > timeMs || (entry is null && entries.Count == EntriesMax)) return false;
-        if (entry is null) entries.Add(entry = new FaultState { Gun = gun, Component = component });
-        var isChanged = code != entry.Code;
-        (entry.Code, entry.TimeMs, charger.IsChanged) = (code, timeMs, true);
-        return isChanged;
+        charger.IsChanged = true;
+        return FaultTable.Set(entries, update);
     }
 }

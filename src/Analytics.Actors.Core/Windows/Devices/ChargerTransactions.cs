@@ -126,6 +126,10 @@ internal readonly struct ChargerTransactions(ChargerState state)
         return latest;
     }
 
+    /// <summary>Returns the entry that has the start of a transaction. Without results, a start has no id until its transaction has stopped.</summary>
+    public TransactionState? StartOf(TransactionState transaction, long beforeMs) =>
+        transaction.HasStartMs ? transaction : StartBefore(transaction.Gun, beforeMs) is { Id: "", HasStopMs: false } start ? start : null;
+
     /// <summary>Guesses the start of a <c>StopTransaction</c> whose id no message has linked to a gun.</summary>
     /// <param name="gun">The gun if the message names it.</param>
     public TransactionState? Guess(long timeMs, double stopKwh, string idTag, bool hasId, string? gun)
@@ -164,7 +168,7 @@ internal readonly struct ChargerTransactions(ChargerState state)
         state.Transactions.RemoveAt(index);
     }
 
-    private static long BeginOf(TransactionState known) => known.HasStartMs ? known.StartMs : known.SeenMs;
+    public static long BeginOf(TransactionState known) => known.HasStartMs ? known.StartMs : known.SeenMs;
 
     public static uint HashOf(string idTag) => idTag.Length == 0 ? 0 : Checksum.Of(Encoding.UTF8.GetBytes(idTag)) | 1;
 }

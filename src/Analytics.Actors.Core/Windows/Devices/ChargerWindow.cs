@@ -86,7 +86,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     internal override void LimitTimers(long nowMs)
     {
         foreach (var held in State.Held.Concat(State.Transactions.Select(transaction => transaction.Pending).OfType<HeldItem>()))
-            (held.HeldMs, held.GuessMs) = (Math.Min(held.HeldMs, nowMs), Math.Min(held.GuessMs, nowMs + ConnectorZeroWaitMs));
+            (held.HeldMs, held.GuessMs) = (Math.Min(held.HeldMs, nowMs), Math.Min(held.GuessMs, nowMs + ChargerIntervals.AlignedWaitMs));
     }
 
     private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Charger = State }.ToByteArray());
