@@ -23,6 +23,14 @@ internal static class RecordDocument
         };
     }
 
+    /// <summary>Returns the memory that the key and the headers take in the result of <see cref="ForTransform"/>.</summary>
+    public static long SizeWithoutValue(in LogRecord record)
+    {
+        var key = record.Key is { } bytes ? Unwrapping.ValueOfConnect(bytes).Span : default;
+        return TokenSizes.OfText(key.Length) + (Unwrapping.BeginsJson(key) ? TokenSizes.Of(key) : 0)
+            + (record.Headers?.Count ?? 0L) * (TokenSizes.FieldBytes + TokenSizes.ScalarBytes);
+    }
+
     /// <summary>Returns the bytes for the dead letter of a whole record. They are the value itself unless the record has a key or headers.</summary>
     public static ReadOnlyMemory<byte> ForDeadLetter(in LogRecord record)
     {
@@ -31,7 +39,9 @@ internal static class RecordDocument
         var isText = Utf8.IsValid(record.Value.Span) && !record.Value.Span.Contains((byte)0);
         return JsonTokens.Serialize(new JObject
         {
-            [Marker] = 1, ["key"] = record.Key is { } key ? Encoding.UTF8.GetString(key.Span) : null, ["headers"] = HeadersOf(record),
+            // A dead letter keeps only its first bytes, so the rest of a longer key or header need not be escaped.
+            [Marker] = 1, ["key"] = record.Key is { } key ? Encoding.UTF8.GetString(key.Span[..Math.Min(key.Length, DeadLetter.KeptBytesMax)]) : null,
+            ["headers"] = HeadersOf(record, DeadLetter.KeptBytesMax),
             [isText ? "text" : "raw"] = isText ? Encoding.UTF8.GetString(record.Value.Span) : Convert.ToBase64String(record.Value.Span),
         });
     }
@@ -49,10 +59,18 @@ internal static class RecordDocument
         };
     }
 
-    private static JObject HeadersOf(in LogRecord record)
+    private static JObject HeadersOf(in LogRecord record, int lengthMax = int.MaxValue)
     {
         var headers = new JObject();
-        foreach (var (name, value) in record.Headers ?? []) headers[name] = value is null ? JValue.CreateNull() : value;
+        foreach (var (name, value) in record.Headers ?? [])
+        {
+            if (lengthMax < 0) break;
+            headers[Shorten(name)] = value is null ? JValue.CreateNull() : Shorten(value);
+            lengthMax -= name.Length + (value?.Length ?? 0);
+        }
+
         return headers;
+
+        string Shorten(string text) => text[..Math.Min(text.Length, lengthMax)];
     }
 }

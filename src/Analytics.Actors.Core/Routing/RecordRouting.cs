@@ -59,7 +59,8 @@ internal sealed class RecordRouting
         recomputed = new RecomputedRecords(settings.Pipeline);
         foreach (var topic in settings.Pipeline.Topics.Values.Where(topic => !topic.IsDerived))
             routes[topic.Name] = new Routes(topic, new TopicBatches([topic], settings), FastReaderOf(topic));
-        foreach (var (name, source) in settings.Pipeline.Sources) splitters[name] = new SourceSplitter(source, settings.RecordBytesMax);
+        foreach (var (name, source) in settings.Pipeline.Sources)
+            splitters[name] = new SourceSplitter(source, settings.RecordBytesMax, settings.TransformMemory);
     }
 
     public int ShardCount => settings.ShardCount;

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Transforms;
 
 namespace Analytics.Actors.Core.Routing;
 
@@ -23,6 +24,9 @@ internal sealed record ShardSettings
 
     /// <summary>The ids that the store had before it was renewed.</summary>
     public EarlierStores EarlierStores { get; init; } = EarlierStores.None;
+
+    /// <summary>The memory that transforms share with other threads, or null if only one thread routes records.</summary>
+    public ITransformMemory? TransformMemory { get; init; }
 
     /// <summary>The records that an operator has excluded.</summary>
     public SkippedRecords Skipped { get; init; } = SkippedRecords.None;

@@ -4,7 +4,6 @@ using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Records.Ocpp;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Core.Windows.Devices;
@@ -16,21 +15,21 @@ namespace Analytics.Actors.Core.Routing;
 /// Splits the records of one Kafka topic for all of its derived readers. The items of all readers are grouped by the station or device that they go to,
 /// so one record gives one event per station. A failure affects only its own reader. Not thread-safe.
 /// </summary>
-internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax)
+internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null)
 {
+    // Each rejected item of a result becomes a dead letter, which takes far more memory than the item.
+    private const int RejectedItemsMax = 10_000;
+
     private static readonly FieldLocator StationOfEntry = new([LookupReader.StationField]);
     private static readonly FieldLocator Wrapped = new(["frame", "action", "payload"]);
 
-    private readonly Transform?[] transforms = [.. source.Readers.Select(reader => reader.Transform is { } text ? new Transform(text) : null)];
+    private readonly RecordTransforms transforms = new(source.Readers, recordBytesMax, new MemoryBudget(sharedMemory));
 
     // The readers as they split the result of their transform, which has no layers to unwrap.
     private readonly TopicConfiguration[] ofResults = [.. source.Readers.Select(reader => reader with { Unwrap = [] })];
     private readonly SplitRecord own = new();
     private readonly List<string> topics = [];
     private SplitRecord into = null!;
-
-    // The document of the last value that was parsed. Most readers of a source unwrap the same value.
-    private (ReadOnlyMemory<byte> Value, JObject Document)? parsed;
 
     /// <summary>A bit for each of the first 64 readers that has items in the last record. Further readers share the last bit.</summary>
     public ulong ReadersWithItems { get; private set; }
@@ -45,17 +44,24 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     public void Split(in LogRecord record, SplitRecord result, TopicConfiguration? only = null)
     {
         Begin(result);
-        for (var index = 0; index < source.Readers.Count; index++)
+        try
         {
-            var (reader, itemCount) = (source.Readers[index], result.Items.Count);
-            if (only is not null && !ReferenceEquals(reader, only)) continue;
-            if (record.Encoded?.Failure is { } undecodable) RejectRecord(reader, record, undecodable);
-            else if (!record.HasValue) Remove(reader, record);
-            else Read(index, record);
-            if (result.Items.Count > itemCount) ReadersWithItems |= BitOf(index);
+            for (var index = 0; index < source.Readers.Count; index++)
+            {
+                var (reader, itemCount) = (source.Readers[index], result.Items.Count);
+                if (only is not null && !ReferenceEquals(reader, only)) continue;
+                if (record.Encoded?.Failure is { } undecodable) RejectRecord(reader, record, undecodable);
+                else if (!record.HasValue) Remove(reader, record);
+                else Read(index, record);
+                if (result.Items.Count > itemCount) ReadersWithItems |= BitOf(index);
+            }
+        }
+        finally
+        {
+            own.Clear();
+            transforms.EndRecord();
         }
 
-        parsed = null;
         result.Finish(null);
     }
 
@@ -90,7 +96,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     private void Begin(SplitRecord result)
     {
-        (into, ReadersWithItems, parsed) = (result, 0, null);
+        (into, ReadersWithItems) = (result, 0);
         result.Clear(source.Topic.Scope == TopicScope.Global);
         topics.Clear();
     }
@@ -98,58 +104,32 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private void Read(int index, in LogRecord record)
     {
         var reader = source.Readers[index];
-        var content = reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value) : Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax);
+        var content = reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value)
+            : reader.Transform is null ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax) : transforms.Unwrap(reader, record.Value);
         if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
         else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
-        else if (transforms[index] is { } transform) ReadTransformed(index, transform, record, content);
+        else if (reader.Transform is not null) ReadTransformed(index, record, content);
         else if (reader.OcppViews.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String)
             ReadFrame(reader, record, content.Value);
         else SplitValue(ofResults[index], record, content);
     }
 
-    private void ReadTransformed(int index, Transform transform, in LogRecord record, Unwrapping.Content content)
+    private void ReadTransformed(int index, in LogRecord record, Unwrapping.Content content)
     {
         var reader = source.Readers[index];
-        if (content.Value.Length > Transform.ValueBytesMax)
-        {
-            RejectRecord(reader, record, new Rejection("too-large", $"The value exceeds the limit of {Transform.ValueBytesMax} bytes for a transform."));
-            return;
-        }
-
-        if (DocumentOf(record, content.Value) is not { } document)
-        {
-            RejectRecord(reader, record, Unwrapping.Explain(reader, record.Value, recordBytesMax) ?? JsonFaults.FindSyntaxError(content.Value.Span)
-                ?? new Rejection("not-json", "The value is not valid JSON."));
-            return;
-        }
-
         try
         {
-            var result = transform.Evaluate(document, record.Value.Length + content.Value.Length);
-            var isFrame = reader.OcppViews.Count > 0 && result is JArray { First: JValue first } && !IsNothing(first);
-            // The list may be part of the document that other readers share, so it is copied.
-            if (!isFrame && result is JArray list && list.Any(IsNothing)) result = new JArray(list.Where(item => !IsNothing(item)));
-            if (IsNothing(result)) Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
-            else if (isFrame) ReadFrame(reader, record, JsonTokens.Serialize(result));
-            else SplitValue(ofResults[index], record, content with { Value = JsonTokens.Serialize(result) });
+            var result = transforms.Apply(index, record, content.Value);
+            if (result.Reason is { } reason) RejectRecord(reader, record, reason);
+            else if (result.Json.IsEmpty) Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+            else if (result.IsFrame) ReadFrame(reader, record, result.Json);
+            else SplitValue(ofResults[index], record, content with { Value = result.Json });
         }
         catch (TransformException failure)
         {
             var detail = $"The transform of {NameOf(reader)} failed: {failure.Message}. Expression: {reader.Transform}";
             RejectRecord(reader, record, new Rejection("transform-failed", detail));
         }
-
-        // "condition && item" returns the condition itself if it is false, so every value that JMESPath treats as false selects nothing.
-        static bool IsNothing(JToken token) => token is JValue { Value: null or false or "" } or JContainer { Count: 0 };
-    }
-
-    private JObject? DocumentOf(in LogRecord record, ReadOnlyMemory<byte> value)
-    {
-        if (parsed is var (known, document) && known.Equals(value)) return document;
-        var json = value.Span.StartsWith("\uFEFF"u8) ? value[3..] : value;
-        var token = JsonTokens.Parse(json.Span) ?? (LenientReader.Read(json, ValueSchema.Any) is { } repaired ? JsonTokens.Parse(repaired.Span) : null);
-        parsed = token is null ? null : (value, RecordDocument.ForTransform(record, token));
-        return parsed?.Document;
     }
 
     private void SplitValue(TopicConfiguration reader, in LogRecord record, Unwrapping.Content content)
@@ -161,6 +141,15 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         {
             var result = reader.Transform is null ? "" : $" The transform of {NameOf(reader)} returned {JsonText.Display(content.Value.Span)}.";
             RejectRecord(reader, record, first.Reason with { Detail = first.Reason.Detail + result });
+            return;
+        }
+
+        if (reader.Transform is not null && own.Rejected is [var example, ..] and { Count: > RejectedItemsMax })
+        {
+            RejectRecord(reader, record, example.Reason with
+            {
+                Detail = $"{example.Reason.Detail} The transform of {NameOf(reader)} returned more than {RejectedItemsMax} invalid items.",
+            });
             return;
         }
 

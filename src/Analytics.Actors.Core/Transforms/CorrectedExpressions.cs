@@ -1,30 +1,67 @@
+using System.Text;
 using DevLab.JmesPath.Expressions;
 using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
 /// <summary>A slice whose cost is linear in its input. The library's slice iterates over all indexes between the bounds, and can overflow.</summary>
-internal sealed class SliceExpression(JmesPathSliceProjection slice) : JmesPathExpression
+internal sealed class SliceExpression(JmesPathSliceProjection slice, MemoryBudget memory) : JmesPathExpression
 {
     protected override JmesPathArgument Transform(JToken json)
     {
-        if (json is JArray list) return new JmesPathArgument(IndexesIn(list.Count).Select(index => new JmesPathArgument(list[index])));
+        if (json is JArray list) return new JmesPathArgument(IndexesIn(list.Count).ConvertAll(index => new JmesPathArgument(list[index])));
         if (json is not JValue { Value: string text }) return JmesPathArgument.Null;
-        var runes = text.EnumerateRunes().ToArray();
-        return new JmesPathArgument(new JValue(string.Concat(IndexesIn(runes.Length).Select(index => runes[index]))));
+        memory.Require((long)TokenSizes.CharacterScratchBytes * text.Length);
+        var runes = new List<Rune>(text.Length);
+        foreach (var rune in text.EnumerateRunes()) runes.Add(rune);
+        var sliced = new StringBuilder();
+        Span<char> encoded = stackalloc char[2];
+        foreach (var index in IndexesIn(runes.Count)) sliced.Append(encoded[..runes[index].EncodeToUtf16(encoded)]);
+        memory.Spend(TokenSizes.ScalarBytes + TokenSizes.OfText(sliced.Length));
+        return new JmesPathArgument(new JValue(sliced.ToString()));
     }
 
     protected override string Format() => slice.ToString();
 
-    private IEnumerable<int> IndexesIn(int length)
+    private List<int> IndexesIn(int length)
     {
         long step = slice.Step ?? 1;
         var (lowest, highest) = step > 0 ? (0, length) : (-1, length - 1);
         var (start, stop) = (Limit(slice.Start) ?? (step > 0 ? lowest : highest), Limit(slice.Stop) ?? (step > 0 ? highest : lowest));
-        for (long index = start; step > 0 ? index < stop : index > stop; index += step) yield return (int)index;
+        List<int> indexes = [];
+        for (long index = start; step > 0 ? index < stop : index > stop; index += step) indexes.Add((int)index);
+        return indexes;
 
         int? Limit(int? bound) => bound is { } given ? Math.Clamp(given < 0 ? given + length : given, lowest, highest) : null;
     }
+}
+
+/// <summary>The projection <c>[*]</c>. The library's version leaves large arrays in the array pool of each thread.</summary>
+internal sealed class WildcardExpression : JmesPathProjection
+{
+    protected override JmesPathArgument Project(JmesPathArgument argument)
+    {
+        if (argument.IsProjection) return argument;
+        if (argument.Token is not JArray list) return JmesPathArgument.Null;
+        var elements = new List<JmesPathArgument>(list.Count);
+        foreach (var element in list)
+            if (element.Type != JTokenType.Null) elements.Add(element);
+        return new JmesPathArgument(elements);
+    }
+
+    protected override string Format() => "[*]";
+}
+
+/// <summary>A step such as <c>a.b</c> or <c>a[0]</c>. The library's version copies a whole projection to test it for null.</summary>
+internal sealed class ChainExpression(JmesPathExpression first, string separator, JmesPathExpression second) : JmesPathCompoundExpression(first, second)
+{
+    protected override JmesPathArgument Transform(JToken json)
+    {
+        var left = Left.Transform(json);
+        return left.Token?.Type == JTokenType.Null ? left : Right.Transform(left);
+    }
+
+    protected override string Format() => $"{Left}{separator}{Right}";
 }
 
 /// <summary>The operators <c>*</c>, <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.</summary>

@@ -12,6 +12,9 @@ namespace Analytics.Actors.Core.Transforms;
 internal static class JsonTokens
 {
     private const int IntegerDigitsMax = 100;
+
+    // The writer rents an array of up to six times the length of a string, and the array pool of each thread would keep it.
+    private const int SegmentLengthMax = 65_536;
     private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     /// <summary>Returns null if the bytes are not exactly one JSON value.</summary>
@@ -30,10 +33,13 @@ internal static class JsonTokens
         }
     }
 
-    public static ReadOnlyMemory<byte> Serialize(JToken token)
+    /// <param name="memory">If it is given, the limits of a transform's result apply.</param>
+    /// <param name="keeps">Selects the elements to write, if the token is a list.</param>
+    /// <exception cref="TransformException">The result exceeds a limit.</exception>
+    public static ReadOnlyMemory<byte> Serialize(JToken token, MemoryBudget? memory = null, Func<JToken, bool>? keeps = null)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(buffer, Writing)) Write(writer, token);
+        using (var writer = new Utf8JsonWriter(buffer, Writing)) Write(writer, token, memory, keeps);
         return buffer.WrittenMemory;
     }
 
@@ -71,7 +77,7 @@ internal static class JsonTokens
         }
     }
 
-    private static void Write(Utf8JsonWriter writer, JToken token)
+    private static void Write(Utf8JsonWriter writer, JToken token, MemoryBudget? memory, Func<JToken, bool>? keeps = null)
     {
         switch (token)
         {
@@ -79,15 +85,18 @@ internal static class JsonTokens
                 writer.WriteStartObject();
                 foreach (var field in fields.Properties())
                 {
+                    if (memory is not null && field.Name.Length > SegmentLengthMax)
+                        throw new TransformException($"a field name of the result has more than {SegmentLengthMax} characters");
                     writer.WritePropertyName(field.Name);
-                    Write(writer, field.Value);
+                    Write(writer, field.Value, memory);
                 }
 
                 writer.WriteEndObject();
                 break;
             case JArray elements:
                 writer.WriteStartArray();
-                foreach (var element in elements) Write(writer, element);
+                foreach (var element in elements)
+                    if (keeps?.Invoke(element) != false) Write(writer, element, memory);
                 writer.WriteEndArray();
                 break;
             case JValue { Value: bool flag }:
@@ -99,9 +108,30 @@ internal static class JsonTokens
             case JValue { Type: JTokenType.Integer or JTokenType.Float } number:
                 writer.WriteRawValue(Convert.ToString(number.Value, CultureInfo.InvariantCulture)!, skipInputValidation: true);
                 break;
+            case JValue { Value: string { Length: > SegmentLengthMax } text }:
+                for (var start = 0; start < text.Length; start += SegmentLengthMax)
+                {
+                    var length = Math.Min(SegmentLengthMax, text.Length - start);
+                    writer.WriteStringValueSegment(text.AsSpan(start, length), isFinalSegment: start + length == text.Length);
+                    CheckSize(writer, memory);
+                }
+
+                break;
             default:
                 writer.WriteStringValue((string?)token);
                 break;
         }
+
+        CheckSize(writer, memory);
+    }
+
+    private static void CheckSize(Utf8JsonWriter writer, MemoryBudget? memory)
+    {
+        if (memory is null) return;
+        var length = writer.BytesCommitted + writer.BytesPending;
+        if (length > Transform.ExpandedBytesMax)
+            throw new TransformException($"the result exceeds {Transform.ExpandedBytesMax} bytes. Send the data in several smaller records");
+        // A buffer that grows exists in its old size and in twice that size.
+        memory.Require(3 * length);
     }
 }

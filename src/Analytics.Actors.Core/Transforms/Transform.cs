@@ -6,33 +6,37 @@ using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
-/// <summary>A parsed JMESPath expression with a work limit. It is not thread-safe, because the library keeps variable scopes in the parsed tree.</summary>
+/// <summary>A parsed JMESPath expression with limits. It is not thread-safe, because the library keeps variable scopes in the parsed tree.</summary>
 internal sealed partial class Transform
 {
     public const int LengthMax = 8192;
 
-    /// <summary>The size limit of a record value. Its parsed form takes about 30 times as much memory.</summary>
+    /// <summary>The size limit of a record value.</summary>
     public const int ValueBytesMax = 4 * 1024 * 1024;
+
+    /// <summary>The size limit of a result, and of a value that was decompressed or decoded but may still have an envelope.</summary>
+    public const int ExpandedBytesMax = 16 * 1024 * 1024;
 
     // A cause can quote a value of any size, and must leave room for the expression in a dead letter.
     private const int CauseLengthMax = 300;
 
-    private readonly WorkBudget budget = new();
-    private readonly JmesPathExpression expression;
+    private readonly string source;
+    private readonly WorkBudget budget;
+    private JmesPathExpression? expression;
 
     // All threads share the library's tokens for null, true and false. A container modifies a token that has no parent, but copies any other token.
     static Transform() => _ = new JArray(JmesPathArgument.Null.Token, JmesPathArgument.True.Token, JmesPathArgument.False.Token);
 
     /// <exception cref="TransformException">The expression is invalid. The message names the position.</exception>
-    public Transform(string text)
+    public Transform(string text, MemoryBudget? memory = null)
     {
-        var library = new JmesPath();
-        TransformFunctions.Register(library.FunctionRepository, budget);
+        source = text;
+        budget = new WorkBudget(memory ?? new MemoryBudget());
         try
         {
             // The first parse reports syntax errors at their positions in the original text.
-            library.Parse(ForLibrary(text));
-            expression = MeteredExpression.Wrap(library.Parse(ForLibrary(text, spellsOperators: true)), budget);
+            Parse(spellsOperators: false);
+            expression = Compile();
         }
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
         {
@@ -44,10 +48,7 @@ internal sealed partial class Transform
     /// <exception cref="TransformException">The expression is invalid, or reads a field that the document never has.</exception>
     public static void Check(string text)
     {
-        var transform = new Transform(text);
-        var library = new JmesPath();
-        TransformFunctions.Register(library.FunctionRepository, transform.budget);
-        var fields = ExpressionTree.FieldsOf(library.Parse(ForLibrary(text)));
+        var fields = ExpressionTree.FieldsOf(new Transform(text).Parse(spellsOperators: false));
         var index = fields.FindIndex(field => field is { IsOfRoot: true, Name: not ("key" or "headers" or "timestamp" or "value") });
         if (index < 0) return;
 
@@ -62,13 +63,15 @@ internal sealed partial class Transform
     }
 
     /// <param name="recordBytes">The size of the record, which determines the work limit.</param>
-    /// <exception cref="TransformException">The evaluation has failed or has exceeded the work limit.</exception>
-    public JToken Evaluate(JToken input, int recordBytes)
+    /// <param name="heldBytes">The memory that the record already takes, including <paramref name="input"/>.</param>
+    /// <exception cref="TransformException">The evaluation has failed or has exceeded a limit.</exception>
+    public JToken Evaluate(JToken input, int recordBytes, long heldBytes = 0)
     {
         budget.Reset(recordBytes);
+        budget.Memory.Reset(heldBytes);
         try
         {
-            return expression.Transform(input).AsJToken();
+            return (expression ??= Compile()).Transform(input).AsJToken();
         }
         // The library throws plain Exception for all errors.
         catch (Exception cause) when (cause is not (TransformException or OutOfMemoryException))
@@ -76,11 +79,25 @@ internal sealed partial class Transform
             var message = WithoutPrefix(cause.GetBaseException().Message);
             throw new TransformException(message.Length <= CauseLengthMax ? message : $"{message[..CauseLengthMax]} [...]", cause);
         }
+        finally
+        {
+            // The parsed tree and its functions keep references to the last values that they have seen.
+            if (budget.Memory.UsedBytes > MemoryBudget.StepBytes) expression = null;
+        }
+    }
+
+    private JmesPathExpression Compile() => MeteredExpression.Wrap(Parse(spellsOperators: true), budget);
+
+    private JmesPathExpression Parse(bool spellsOperators)
+    {
+        var library = new JmesPath();
+        TransformFunctions.Register(library.FunctionRepository, budget);
+        return library.Parse(ForLibrary(source, spellsOperators));
     }
 
     // The library gives "*" the precedence of a wildcard even where it multiplies, so "a * value.b" would mean "(a * value).b". The multiplication
     // sign avoids that, and keeps all positions. The library also converts a time in a JSON literal to another format.
-    private static string ForLibrary(string text, bool spellsOperators = false)
+    private static string ForLibrary(string text, bool spellsOperators)
     {
         var followsOperand = false;
         return Token().Replace(text, match =>

@@ -12,10 +12,12 @@ internal static class TransformFunctions
 
     public static void Register(IRegisterFunctions functions, WorkBudget budget)
     {
-        Guard(() => new PadLeftFunction(), args => (long)args[1].Token);
-        Guard(() => new PadRightFunction(), args => (long)args[1].Token);
-        Guard(() => new JoinFunction(), args => Length(args[0]) * ((JArray)args[1].Token).Count);
-        Guard(() => new SplitFunction(), args => SearchCost(args) + WorkBudget.UnitsPerValue * Length(args[0]) / Math.Max(1, Length(args[1])));
+        Guard(() => new PadLeftFunction(), args => (long)args[1].Token, args => TokenSizes.OfText((long)args[1].Token));
+        Guard(() => new PadRightFunction(), args => (long)args[1].Token, args => TokenSizes.OfText((long)args[1].Token));
+        Guard(() => new ExactJoinFunction(), SeparatorsLength, args => TokenSizes.OfText(SeparatorsLength(args)));
+        // The text exists twice while it is built.
+        Guard(() => new ToStringFunction(), _ => 0, args => args[0].Token is JContainer value ? 2 * TokenSizes.OfText(TokenSizes.JsonLengthOf(value)) : 0);
+        Guard(() => new SplitFunction(), args => SearchCost(args) + WorkBudget.UnitsPerValue * Length(args[0]) / Math.Max(1, Length(args[1])), SplitBytes);
         Guard(() => new ContainsFunction(), SearchCost);
         Guard(() => new FindFirstFunction(), SearchCost);
         Guard(() => new FindLastFunction(), SearchCost);
@@ -29,6 +31,8 @@ internal static class TransformFunctions
         Add("merge", 1, int.MaxValue, Merge);
         // The library fails for a repeated name.
         Add("from_items", 1, 1, FromItems);
+        // The library quotes an invalid key of any size in its error message.
+        Add("group_by", 2, 2, GroupBy);
         // The library converts integers to 32 bits, which fails for times in milliseconds, and cannot find the highest or lowest string.
         Add("abs", 1, 1, args => args[0].Token is JValue { Value: long integer and > long.MinValue } ? Math.Abs(integer) : Abs(args[0]));
         Add("sort", 1, 1, args => new JArray(Sorted("sort", args)));
@@ -40,7 +44,7 @@ internal static class TransformFunctions
             functions.Register(name, new Function(name, minCount, maxCount, body));
 
         // Each call gets a new instance, because the built-in functions keep optional arguments of the previous call in fields.
-        void Guard(Func<JmesPathFunction> create, Func<JmesPathFunctionArgument[], long> costOf)
+        void Guard(Func<JmesPathFunction> create, Func<JmesPathFunctionArgument[], long> costOf, Func<JmesPathFunctionArgument[], long>? bytesOf = null)
         {
             var original = create();
             Add(original.Name, original.MinArgumentCount, original.MaxArgumentCount ?? original.MinArgumentCount, args =>
@@ -48,6 +52,7 @@ internal static class TransformFunctions
                 var function = create();
                 function.Validate(args);
                 budget.Spend(Math.Max(0, costOf(args)));
+                budget.Memory.Spend(Math.Max(0, bytesOf?.Invoke(args) ?? 0));
                 return function.Execute(args);
             });
         }
@@ -74,6 +79,8 @@ internal static class TransformFunctions
         budget.Spend(SearchCost(args));
         var count = (int)Math.Min(args.Length > 3 ? (long)args[3].Token : long.MaxValue, text.AsSpan().Count(old.AsSpan()));
         budget.Spend((long)count * (WorkBudget.UnitsPerValue + replacement.Length));
+        budget.Memory.Spend(count * TokenSizes.OfText(replacement.Length));
+        budget.Memory.Require(count * (long)TokenSizes.ProjectionScratchBytes + TokenSizes.OfText(text.Length));
         return string.Join(replacement, text.Split(old, count + 1));
     }
 
@@ -103,6 +110,22 @@ internal static class TransformFunctions
         return fields;
     }
 
+    private static JObject GroupBy(JmesPathFunctionArgument[] args)
+    {
+        if (args[0].Token is not JArray list || list.Any(item => item is not JObject)) throw WrongType("group_by", "an array of objects");
+        var groups = new JObject();
+        foreach (var item in list)
+        {
+            var key = args[1].Expression.Transform(item).AsJToken();
+            if (key.Type == JTokenType.Null) continue;
+            if (key is not JValue { Value: string name }) throw WrongType("group_by", "a string as the key of each element");
+            if (groups[name] is JArray group) group.Add(item);
+            else groups[name] = new JArray { item };
+        }
+
+        return groups;
+    }
+
     private static List<JToken> Sorted(string name, JmesPathFunctionArgument[] args)
     {
         if (args[0].Token is not JArray list) throw WrongType(name, "an array");
@@ -118,9 +141,26 @@ internal static class TransformFunctions
 
     private static long Length(JmesPathFunctionArgument argument) => argument.Token is JValue { Value: string text } ? text.Length : 0;
 
+    private static long SeparatorsLength(JmesPathFunctionArgument[] args) => Length(args[0]) * ((JArray)args[1].Token).Count;
+
+    private static long SplitBytes(JmesPathFunctionArgument[] args)
+    {
+        var (text, separator) = ((string)args[0].Token!, (string)args[1].Token!);
+        var count = separator.Length == 0 ? text.Length : text.AsSpan().Count(separator.AsSpan());
+        var pieces = Math.Min(count, args.Length > 2 ? (long)args[2].Token : count) + 1;
+        return pieces * (TokenSizes.ScalarBytes + TokenSizes.OfText(0) + TokenSizes.ProjectedBytes);
+    }
+
     private static long SearchCost(JmesPathFunctionArgument[] args) => args.Length < 2 ? 0 : Length(args[0]) * Length(args[1]) / CharactersPerUnit;
 
     private static TransformException WrongType(string name, string expected) => new($"invalid-type, function {name} expects {expected}");
+
+    // The library's version leaves large arrays in the array pool of each thread.
+    private sealed class ExactJoinFunction : JoinFunction
+    {
+        public override JToken Execute(params JmesPathFunctionArgument[] args) =>
+            string.Join((string?)args[0].Token, ((JArray)args[1].Token).Select(item => (string?)item).ToArray());
+    }
 
     private sealed class Function(string name, int minCount, int maxCount, Func<JmesPathFunctionArgument[], JToken> body)
         : JmesPathFunction(name, minCount, maxCount)

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Transforms;
 /// Limits the work of one evaluation. It counts evaluation steps and copied data instead of time or memory, because every node must reach the same
 /// verdict for a record. One unit is about one character.
 /// </summary>
-internal sealed class WorkBudget
+internal sealed class WorkBudget(MemoryBudget memory)
 {
     public const int UnitsPerValue = 16;
 
@@ -15,6 +15,8 @@ internal sealed class WorkBudget
     private const int DepthMax = 256;
     private const long UnitsPerRecord = 1_000_000, UnitsPerRecordByte = 24, UnitsMax = 64_000_000;
     private long remaining;
+
+    public MemoryBudget Memory => memory;
 
     public void Reset(int recordBytes) => remaining = Math.Min(UnitsMax, UnitsPerRecord + UnitsPerRecordByte * recordBytes);
 

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Transforms;
 using Confluent.SchemaRegistry;
 using Google.Protobuf;
 
@@ -133,7 +134,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         // JSON behind an unknown id is left to the topic's "unwrap".
         if (verdict.UnknownSlots.Contains(slot)) return IsJsonBehindNumber(value, id, length) ? null : (value, Unknown(subject, id));
         if (verdict.IsKnown && schemas.TryGetValue((subject, id), out var schema))
-            return Convert(schema, id, value[length..], settings, out var failure) is { } json ? (json, null) : (value, failure);
+            return Convert(schema, id, value[length..], BytesMaxOf(topic, settings), out var failure) is { } json ? (json, null) : (value, failure);
         missing = new SchemaRequest(subject, id, log, slot);
         return null;
     }
@@ -142,7 +143,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     {
         if (!SchemaId.TryRead(key.Span, out var id, out var length) || !UseOf(topic, settings).HasFlag(RegistryUse.Key)) return null;
         var subject = $"{topic}-key";
-        if (schemas.TryGetValue((subject, id), out var schema)) return Convert(schema, id, key[length..], settings, out _);
+        if (schemas.TryGetValue((subject, id), out var schema)) return Convert(schema, id, key[length..], BytesMaxOf(topic, settings), out _);
         if (!unknownSince.TryGetValue((subject, id), out var since) || time.GetElapsedTime(since).TotalMilliseconds >= SlotMs)
             missing = new SchemaRequest(subject, id, null, 0);
         return null;
@@ -151,7 +152,13 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     private static bool IsJsonBehindNumber(ReadOnlyMemory<byte> value, SchemaId id, int length) =>
         id.Guid is null && LooksLikeJson(value.Span[length..]);
 
-    private static ReadOnlyMemory<byte>? Convert(KnownSchema schema, SchemaId id, ReadOnlyMemory<byte> bytes, ShardSettings? settings, out Rejection? failure)
+    // A transform refuses a larger value, so decoding it would only take memory.
+    private static int BytesMaxOf(string topic, ShardSettings? settings) =>
+        settings is null ? KafkaClientOptions.RecordBytesLimit
+        : settings.Pipeline.Sources.TryGetValue(topic, out var source) && source.Readers.All(reader => reader.Transform is not null)
+            ? Math.Min(settings.RecordBytesMax, Transform.ExpandedBytesMax) : settings.RecordBytesMax;
+
+    private static ReadOnlyMemory<byte>? Convert(KnownSchema schema, SchemaId id, ReadOnlyMemory<byte> bytes, int bytesMax, out Rejection? failure)
     {
         failure = null;
         if (schema.Type == SchemaType.Json) return bytes;
@@ -163,7 +170,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
 
         try
         {
-            return AvroJson.Of(schema.Avro, bytes, settings?.RecordBytesMax ?? KafkaClientOptions.RecordBytesLimit);
+            return AvroJson.Of(schema.Avro, bytes, bytesMax);
         }
         catch (Exception cause) when (RecordFault.IsDeterministic(cause))
         {

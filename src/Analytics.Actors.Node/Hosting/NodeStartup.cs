@@ -149,6 +149,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         TopicBytesMax = found.Bytes,
         RecordBytesMax = versions.InputBytesMax,
         OutputBytesMax = options.MaxRecordBytes,
+        TransformMemory = TransformMemory.OfProcess,
         TimestampAheadMaxMs = (long)options.MaxTimestampAhead.TotalMilliseconds,
         CallsMax = options.Limits.CallsInFlight,
         DeadLetterTtlMs = (long)options.DeadLetters.Kept.TotalMilliseconds,

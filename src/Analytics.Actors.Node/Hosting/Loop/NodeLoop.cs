@@ -150,6 +150,8 @@ internal sealed class NodeLoop
     {
         try
         {
+            // One message can contain several large records, and each of them can wait for the transforms of other threads.
+            TransformMemory.Progressed = () => Volatile.Write(ref turns, turns + 1);
             var time = new TimePassed();
             var answersFirst = new OutcomePriority(router.ExecutorCount);
             while (!isEnding)
