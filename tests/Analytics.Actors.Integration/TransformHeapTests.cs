@@ -46,6 +46,7 @@ public class TransformHeapTests
         [
             $"group={Group}", "pipeline=pipeline.json", $"shards={Shards}", $"executors={Shards}", $"store.path={folder.File("node.db")}",
             $"kafka.bootstrapServers={broker.BootstrapServers}", "http.port=0", "metrics.port=0", "cluster.port=0", "maxRecordBytes=536870912",
+            "limits.mailboxBytes=536870912",
         ];
         using var node = AnalyticsProcess.Start(
             folder.Path, [("DOTNET_GCHeapHardLimit", "0x20000000")], ["node", .. settings.SelectMany(setting => new[] { "--set", setting })]);

@@ -118,7 +118,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
             json = repaired;
         }
 
-        if (!memory.TryRequire((long)BufferFactor * unwrappedBytesMax)) return NeedsTooMuchMemory;
+        if (Unwrapping.Find(value) is not null && !memory.TryRequire((long)BufferFactor * unwrappedBytesMax)) return NeedsTooMuchMemory;
         return Unwrapping.Explain(reader, record.Value, unwrappedBytesMax) ?? JsonFaults.FindSyntaxError(value.Span)
             ?? new Rejection("not-json", "The value is not valid JSON.");
     }

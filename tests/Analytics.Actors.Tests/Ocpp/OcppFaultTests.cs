@@ -85,7 +85,7 @@ public sealed class OcppFaultTests
         ActiveCodes(entries).ShouldBeEmpty();
 
         FaultState Update(string code, long timeMs) =>
-            new() { Gun = "1", Component = component, Instance = instance, Monitor = monitor, Code = code, TimeMs = timeMs };
+            new() { Gun = "1", Component = component, Instance = instance, MonitorId = monitor, Code = code, TimeMs = timeMs };
     }
 
     [Theory]

@@ -33,8 +33,8 @@ internal readonly record struct ConnectorEvent(int Evse, int Connector, string S
 /// <param name="Evse">0 for the charger itself.</param>
 /// <param name="Component">The names of the component and its variable, as <c>COMPONENT.VARIABLE</c>.</param>
 /// <param name="Instance">The connector and the instances of the component and the variable.</param>
-/// <param name="Monitor">Empty if the event applies to all monitors of the variable.</param>
-internal readonly record struct ComponentEvent(int Evse, string Component, string Instance, string Monitor, bool IsFault, long? TimeMs);
+/// <param name="MonitorId">Empty if the event applies to all monitors of the variable.</param>
+internal readonly record struct ComponentEvent(int Evse, string Component, string Instance, string MonitorId, bool IsFault, long? TimeMs);
 
 /// <summary>The fields of one OCPP-J message that the views use, for all versions. The instance is reused for the next message.</summary>
 internal sealed class OcppMessage

@@ -25,7 +25,7 @@ internal readonly struct ChargerStatuses(Charger charger)
         {
             isChanged |= SetFault(fault.Evse, new FaultState
             {
-                Component = fault.Component, Instance = fault.Instance, Monitor = fault.Monitor,
+                Component = fault.Component, Instance = fault.Instance, MonitorId = fault.MonitorId,
                 Code = fault.IsFault ? fault.Component : "", TimeMs = TimeOf(fault.TimeMs),
             });
         }

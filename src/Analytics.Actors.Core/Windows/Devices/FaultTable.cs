@@ -39,7 +39,7 @@ internal static class FaultTable
     private static bool Covers(FaultState general, FaultState specific) =>
         general.Gun == specific.Gun && AreSame(general.Component, specific.Component)
         && (!general.HasInstance || (specific.HasInstance && AreSame(general.Instance, specific.Instance)))
-        && (general.Monitor.Length == 0 || general.Monitor == specific.Monitor);
+        && (general.MonitorId.Length == 0 || general.MonitorId == specific.MonitorId);
 
     private static bool Replaces(FaultState newer, FaultState older) => older.Code.Length > 0 && (newer.Code.Length == 0 || !newer.HasInstance);
 
