@@ -65,7 +65,7 @@ public class TransformHeapTests
         List<string> expected = [];
         foreach (var (index, each) in Cases.Index())
         {
-            var value = CompressedList(each.Element, each.ElementCount);
+            var value = ListOf(each.Element, each.ElementCount);
             foreach (var key in Enumerable.Range(index, each.RecordCount).Select(number => keys[number % Shards]))
             {
                 await producer.SendAsync(each.Topic, Encoding.UTF8.GetBytes(key), value, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
@@ -78,17 +78,19 @@ public class TransformHeapTests
         return expected;
     }
 
-    private static byte[] CompressedList(string element, int count)
+    // The embedded broker keeps 5 MB of a partition, so large lists are compressed. A compressed record has a lower work budget.
+    private static byte[] ListOf(string element, int count)
     {
-        var (compressed, following) = (new MemoryStream(), Encoding.UTF8.GetBytes("," + element));
-        using (var writer = new BufferedStream(new GZipStream(compressed, CompressionLevel.Optimal), 65_536))
+        var (list, following) = (new MemoryStream(), Encoding.UTF8.GetBytes("," + element));
+        Stream target = following.Length * count < 2_000_000 ? list : new GZipStream(list, CompressionLevel.Optimal);
+        using (var writer = new BufferedStream(target, 65_536))
         {
             writer.Write(Encoding.UTF8.GetBytes("[" + element));
             for (var index = 1; index < count; index++) writer.Write(following);
             writer.Write("]"u8);
         }
 
-        return compressed.ToArray();
+        return list.ToArray();
     }
 
     // The executors transform the records of a keyed topic themselves.
