@@ -2,35 +2,47 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
+using Analytics.Actors.Tests;
 using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>
-/// Runs nodes of a released version and then current nodes, on the same brokers and store. ANALYTICS_TEST_RELEASE names the analytics.dll of the
+/// Runs nodes of a released version and then current nodes, on the same brokers and store. ANALYTICS_TEST_RELEASE names the analytics.dll of each
 /// release. The tests are skipped if it is not set.
 /// </summary>
+[Trait("Tier", "Full")]
 public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
+    public static IEnumerable<object[]> Cases => ReleaseTheoryAttribute.Programs
+        .SelectMany(program => new object[][] { [program, "PostgreSQL", true], [program, "SQLite", true], [program, "SQLite", false] });
+
     /// <param name="isKilled">How the release's nodes end: killed while their routers have sent what no shard has read, or stopped in order.</param>
     [ReleaseTheory]
-    [InlineData("PostgreSQL", true)]
-    [InlineData("SQLite", true)]
-    [InlineData("SQLite", false)]
-    public async Task What_a_release_left_on_its_way_counts_once(string kind, bool isKilled)
+    [MemberData(nameof(Cases))]
+    public async Task What_a_release_left_on_its_way_counts_once(string release, string kind, bool isKilled)
     {
+        var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
+        File.Exists(program).ShouldBeTrue($"ANALYTICS_TEST_RELEASE names {program}, which does not exist");
         var end = isKilled ? Signal.Kill : Signal.Terminate;
         var address = server.NewSchema();
         await using var cluster = await Cluster.StartAsync(1,
             (folder, node) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address};Application Name={node}");
+        if (IsFirstRelease(program))
+        {
+            // That release sends events and results between shards through topics, and cannot create them on the embedded broker.
+            await cluster.CreateTopicAsync($"{Cluster.Group}.station-events", Cluster.Shards);
+            await cluster.CreateTopicAsync($"{Cluster.Group}.batch-results", Cluster.Shards);
+        }
+
         await using var feed = new NumberedFeed(cluster, 1);
-        var shards = cluster.StartNode("node-1", program: ReleaseTheoryAttribute.Program);
+        var shards = cluster.StartNode("node-1", program: program);
         await cluster.StartedAsync(shards);
         // It only routes: what it sends after the other's end stands in the shards' logs.
-        var router = cluster.StartNode("node-2", program: ReleaseTheoryAttribute.Program, more: "roles=router");
+        var router = cluster.StartNode("node-2", program: program, more: "roles=router");
         await cluster.StartedAsync(router);
         await cluster.UploadedAsync(20, Limit);
         await shards.EndAsync(end);
@@ -52,13 +64,18 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");
     }
+
+    // Every later release has the node in a separate library.
+    private static bool IsFirstRelease(string program) => !File.Exists(Path.Combine(Path.GetDirectoryName(program)!, "Analytics.Actors.Node.dll"));
 }
 
 /// <summary>A theory that is skipped if there is no release to upgrade from.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ReleaseTheoryAttribute : TheoryAttribute
 {
-    public ReleaseTheoryAttribute() => Skip = Program is null ? "ANALYTICS_TEST_RELEASE names no analytics.dll of a release" : null;
+    public ReleaseTheoryAttribute() => Skip = Programs.Count == 0 ? "needs an earlier release: set ANALYTICS_TEST_RELEASE to its analytics.dll" : null;
 
-    public static string? Program { get; } = Environment.GetEnvironmentVariable("ANALYTICS_TEST_RELEASE");
+    /// <summary>The paths in the variable, which colons separate. A relative path starts at the root of the checkout.</summary>
+    public static IReadOnlyList<string> Programs { get; } =
+        (Environment.GetEnvironmentVariable("ANALYTICS_TEST_RELEASE") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
 }

@@ -214,6 +214,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     public Task UploadedAsync(int uploads, TimeSpan limit) => Wait.UntilAsync(
         () => Reader.CountOf(Guidance) >= uploads, limit, () => $"{uploads} uploads to {Guidance}; {State()}");
 
+    public Task CreateTopicAsync(string name, int partitions) =>
+        broker!.AskAsync($"topic {name} {Text(partitions)}", line => line == $"topic {name} has {Text(partitions)} partitions", StartLimit);
+
     public Task BrokerDownAsync(int number) => broker!.AskAsync($"down {Text(number)}", line => line == $"broker {Text(number)} is down", StartLimit);
 
     public Task BrokerUpAsync(int number) => broker!.AskAsync($"up {Text(number)}", line => line == $"broker {Text(number)} is up", StartLimit);
