@@ -23,6 +23,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     private static readonly TimeSpan ReadinessTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource<ShutdownReason> ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> halted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile NodeConnections? connections;
     private volatile RunningNode? running;
     private volatile bool isStopping;
@@ -51,6 +52,12 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// Completes when the process should exit without a signal: an operator asked the node to leave, it was declared down, or its loop hangs.
     /// </summary>
     public Task<ShutdownReason> Ending => ending.Task;
+
+    /// <summary>
+    /// Completes with the reason as soon as the node stops processing on its own. It covers <see cref="Ending"/> and <see cref="Failure"/>, and does not
+    /// wait until a node with a hung loop has given up its shards.
+    /// </summary>
+    public Task<string> Halted => halted.Task;
 
     /// <inheritdoc cref="RunningNode.Failure"/>
     public Task Failure => running?.Failure ?? Task.CompletedTask;
@@ -84,6 +91,15 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         return isReady;
     }
 
+    /// <summary>Waits for a query of the shards. A node that has halted responds without its shards, cancels the query, or never responds.</summary>
+    /// <returns>The reason why the node has halted, or null if the query has ended on a working node.</returns>
+    public async Task<string?> WatchAsync(Task query)
+    {
+        await Task.WhenAny(query, Halted).ConfigureAwait(false);
+        // A failed loop cancels its queries before the host learns of the failure.
+        return Halted.IsCompleted || (query.IsCanceled && !isStopping) ? await Halted.ConfigureAwait(false) : null;
+    }
+
     /// <summary>Starts the node. If startup fails, the exception says what to change, and the caller must still dispose of the host.</summary>
     public async Task<RunningNode> StartAsync(CancellationToken cancellation)
     {
@@ -97,10 +113,13 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         // The node joins its cluster in the background while the second phase runs.
         var connected = connections = new NodeConnections(Context, store, identity, () => running is not null);
         _ = connected.Registrar.Dismissed.ContinueWith(
-            dismissed => ending.TrySetResult(new ShutdownReason(true, dismissed.Result)), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
+            dismissed => End(new ShutdownReason(true, dismissed.Result)), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default);
         var node = running = await new NodeStartup(Context, connected, waits).RunAsync(StartedAt, cancellation).ConfigureAwait(false);
         _ = node.Watchdog.Hung.ContinueWith(_ => GiveUpAsync(connected, node), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+        _ = node.Failure.ContinueWith(
+            failed => halted.TrySetResult(RecordFailure ?? failed.Exception!.InnerException!.Message), CancellationToken.None,
+            TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         connected.Registrar.SetState(NodeState.Running);
         Context.Logger.NodeStarted(options.NodeId, options.Group, store.StoreId, options.Shards);
         return node;
@@ -113,7 +132,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// <param name="by">The operator who asked.</param>
     public void Leave(string by)
     {
-        if (isStopping || !ending.TrySetResult(new ShutdownReason(false, $"The node left the cluster at the request of {by}."))) return;
+        if (isStopping || !End(new ShutdownReason(false, $"The node left the cluster at the request of {by}."))) return;
         Context.Logger.NodeLeaving(by);
         RecordLeaving(by, "");
         connections?.Registrar.SetState(NodeState.Leaving);
@@ -156,9 +175,16 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         if (record is { } address) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
         var reason = shard is null ? LoopHangs : $"{LoopHangs.TrimEnd('.')} in shard {shard}.";
         Context.Logger.LoopHangs(reason);
+        halted.TrySetResult(reason);
         RecordLeaving("", reason);
         await connected.Membership.GiveUpAsync().ConfigureAwait(false);
         ending.TrySetResult(new ShutdownReason(true, reason));
+    }
+
+    private bool End(ShutdownReason reason)
+    {
+        halted.TrySetResult(reason.Reason);
+        return ending.TrySetResult(reason);
     }
 
     private void RecordLeaving(string by, string detail) => connections?.Registrar.Report(new ClusterEvent("leaving", options.NodeId, null, null, by, detail));

@@ -89,9 +89,10 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
             while (true)
             {
                 stop.ThrowIfCancellationRequested();
-                if (node.Failure.IsFaulted || node.Ending.IsCompleted)
-                    throw new ReshardRefusedException(node.FailureReason ?? "The temporary node that aligns the shards has stopped. Run the command again.");
-                var waits = (await running.Shards.AskAll(core => core.Alignment).WaitAsync(stop).ConfigureAwait(false)).Single();
+                var query = running.Shards.AskAll(core => core.Alignment);
+                if (await node.WatchAsync(query).WaitAsync(stop).ConfigureAwait(false) is { } reason)
+                    throw new ReshardRefusedException($"The temporary node that aligns the shards has stopped. {reason}");
+                var waits = (await query.ConfigureAwait(false)).Single();
                 if (running.HasOpenedSources && waits.IsAtBarrier && !isHolding)
                 {
                     isHolding = true;

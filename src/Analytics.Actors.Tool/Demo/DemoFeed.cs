@@ -55,8 +55,13 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
         }
     }
 
-    /// <summary>Waits until everything sent has its outcome.</summary>
-    public bool Flush(TimeSpan limit) => producer.Flush(limit);
+    /// <summary>Waits until the broker has acknowledged or rejected every record.</summary>
+    /// <exception cref="TimeoutException">The broker does not respond.</exception>
+    public static void Flush(StationProducer producer)
+    {
+        if (!producer.Flush(StallMonitor.Limit))
+            throw new TimeoutException($"the broker did not acknowledge all records within {StallMonitor.Limit.TotalSeconds:0} s");
+    }
 
     /// <summary>The demo's one clock, ms since 1970 UTC.</summary>
     public static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();

@@ -14,7 +14,7 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
 
     public int IdlePolls => 10;
 
-    public Task Failure => node.Failure;
+    public bool HasFailed => node.Halted.IsCompleted;
 
     public string Addresses =>
         $"dashboard {server.Address}  health {server.Address}health  metrics {server.MetricsAddress}metrics  gRPC {server.GrpcAddress?.Authority}";
@@ -23,39 +23,55 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
     {
         await node.StartAsync(cancellation).ConfigureAwait(false);
         var waited = Stopwatch.StartNew();
-        while (!await node.IsReadyAsync().ConfigureAwait(false))
+        while (!await WatchAsync(node.IsReadyAsync()).ConfigureAwait(false))
         {
-            if (node.Failure.IsFaulted) await node.Failure.ConfigureAwait(false);
             if (waited.Elapsed > DemoRunner.StartLimit)
                 throw new TimeoutException($"The node did not become ready within {DemoRunner.StartLimit.TotalSeconds:0} s. Check its log for the cause.");
             await Task.Delay(50, cancellation).ConfigureAwait(false);
         }
     }
 
-    public async Task<string> PendingWorkAsync()
+    public Task<string> PendingWorkAsync() => WatchAsync(DescribePendingWorkAsync());
+
+    public Task<long> AppliedEventsAsync(IReadOnlySet<string> sources) => WatchAsync(node.Running!.Shards.SumAsync(shard =>
+        shard.AppliedByTopic.Where(topic => sources.Contains(topic.Key)).Sum(topic => topic.Value)));
+
+    public Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() => WatchAsync(node.Running!.Shards
+        .SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog && mark.Mark.AppliedCount > 0)
+            .Select(mark => AppliedChecksum.Of(shard.Id, mark.Source, mark.Mark.AppliedCount, mark.Mark.AppliedHash))));
+
+    public Task<DemoActivity> ReadAsync() => WatchAsync(ReadActivityAsync());
+
+    public Task<IReadOnlyList<string>> StopAsync() => node.StopAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await server.DisposeAsync().ConfigureAwait(false);
+        await node.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<T> WatchAsync<T>(Task<T> query) => await node.WatchAsync(query).ConfigureAwait(false) is { } reason
+        ? throw new InvalidOperationException($"The demo's node has stopped. {reason.TrimEnd('.')}. Run the demo with --keep DIR to keep the node's log.")
+        : await query.ConfigureAwait(false);
+
+    private async Task<string> DescribePendingWorkAsync()
     {
         var shards = await node.Running!.Shards.SelectAsync(shard => (
             Calls: shard.Stations.Values.Sum(station => station.TriggerCount),
             Batches: shard.Batches.Batches.Count + shard.Batches.WaitingRevisions,
             Outputs: shard.Outputs.Outbox.Count,
-            Buffered: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000))).ConfigureAwait(false);
+            Timers: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000))).ConfigureAwait(false);
+        if (shards.Count < node.Options.Shards) return $"only {shards.Count} of {node.Options.Shards} shards are running";
         var (calls, batches) = (shards.Sum(shard => shard.Calls), shards.Sum(shard => shard.Batches));
-        var (outputs, buffered) = (shards.Sum(shard => shard.Outputs), shards.Sum(shard => shard.Buffered));
-        if (calls + batches + outputs + buffered > 0)
+        var (outputs, timers) = (shards.Sum(shard => shard.Outputs), shards.Sum(shard => shard.Timers));
+        if (calls + batches + outputs + timers > 0)
             return string.Create(CultureInfo.InvariantCulture,
-                $"{calls} pending calls, {batches} open batches, {outputs} unsent outputs, {buffered} stations with buffered charging orders");
+                $"{calls} pending calls, {batches} open batches, {outputs} unsent outputs, {timers} stations with a timer that is due");
         var lag = (await LagsAsync().ConfigureAwait(false)).Values.Sum();
         return lag == 0 ? "" : $"lag of {lag} records";
     }
 
-    public Task<long> AppliedEventsAsync(IReadOnlySet<string> sources) => node.Running!.Shards.SumAsync(shard =>
-        shard.AppliedByTopic.Where(topic => sources.Contains(topic.Key)).Sum(topic => topic.Value));
-
-    public Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() => node.Running!.Shards
-        .SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog && mark.Mark.AppliedCount > 0)
-            .Select(mark => AppliedChecksum.Of(shard.Id, mark.Source, mark.Mark.AppliedCount, mark.Mark.AppliedHash)));
-
-    public async Task<DemoActivity> ReadAsync()
+    private async Task<DemoActivity> ReadActivityAsync()
     {
         var counters = node.Context.Observer.Metrics;
         var activity = new DemoActivity
@@ -72,14 +88,6 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
         var open = (await shards.SelectManyAsync(shard => shard.Batches.Batches.Keys).ConfigureAwait(false)).GroupBy(key => key.Module)
             .ToDictionary(group => group.Key, group => group.LongCount());
         return activity with { Stations = stations, OpenBatchesByModule = open, LagByTopic = await LagsAsync().ConfigureAwait(false) };
-    }
-
-    public Task<IReadOnlyList<string>> StopAsync() => node.StopAsync();
-
-    public async ValueTask DisposeAsync()
-    {
-        await server.DisposeAsync().ConfigureAwait(false);
-        await node.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task<Dictionary<string, long>> LagsAsync() => (await node.Running!.Progress.SourcesAsync().ConfigureAwait(false))

@@ -18,12 +18,11 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     // What a process ends with that was killed.
     private const int Killed = 128 + 9;
 
-    private readonly HttpClient http = new() { Timeout = TimeSpan.FromSeconds(10) };
+    private readonly HttpClient http = new() { Timeout = StallMonitor.Limit };
     private readonly List<NodeProcess> processes = [];
-    private readonly TaskCompletionSource failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentQueue<NodeProcess> ended = [];
     private readonly ConcurrentDictionary<(int Shard, string Topic, int Partition), long> applied = [];
-    private bool hasStarted;
+    private volatile bool hasStarted;
     private volatile bool isStopping;
 
     public int Nodes => files.Count - ended.Count;
@@ -33,7 +32,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     // Orders close seconds after their last record, and nobody tells of those through the API.
     public int IdlePolls => 40;
 
-    public Task Failure => failure.Task;
+    public bool HasFailed => hasStarted ? Nodes == 0 : !ended.IsEmpty;
 
     public string Addresses => $"dashboards {string.Join("  ", processes.Select(process => process.Address))}";
 
@@ -43,7 +42,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         var waited = Stopwatch.StartNew();
         while (!await IsReadyAsync().ConfigureAwait(false))
         {
-            if (failure.Task.IsFaulted) await failure.Task.ConfigureAwait(false);
+            ThrowIfFailed();
             if (waited.Elapsed > DemoRunner.StartLimit)
                 throw new TimeoutException(
                     $"The nodes did not start all shards within {DemoRunner.StartLimit.TotalSeconds:0} s. Check their logs for the cause.");
@@ -77,7 +76,12 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         .. (await ReadAllAsync("marks", "&limit=10000").ConfigureAwait(false)).Where(mark => Number(mark["applied_count"]) > 0).Select(AppliedChecksum.Of),
     ];
 
-    public async Task<DemoActivity> ReadAsync() => DemoActivity.Sum(await Task.WhenAll(processes.ToList().Select(ReadAsync)).ConfigureAwait(false));
+    public async Task<DemoActivity> ReadAsync()
+    {
+        var nodes = await Task.WhenAll(processes.ToList().Select(ReadAsync)).ConfigureAwait(false);
+        ThrowIfFailed();
+        return DemoActivity.Sum(nodes);
+    }
 
     public async Task<IReadOnlyList<string>> StopAsync()
     {
@@ -109,9 +113,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         var process = new NodeProcess(Path.GetFileNameWithoutExtension(file), SelfLauncher.With("node", "--config", file, SelfLauncher.UntilInputEnds));
         process.Ended.ContinueWith(_ =>
         {
-            if (isStopping) return;
-            ended.Enqueue(process);
-            if (Nodes == 0 || !hasStarted) failure.TrySetException(new InvalidOperationException(process.ExitMessage));
+            if (!isStopping) ended.Enqueue(process);
         }, TaskScheduler.Default);
         return process;
     }
@@ -171,8 +173,17 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         }
     }
 
-    private async Task<IReadOnlyList<JsonObject>> ReadAllAsync(string what, string query = "") =>
-        [.. (await Task.WhenAll(processes.Except(ended).Select(process => ReadAsync(process, what, query))).ConfigureAwait(false)).SelectMany(node => node)];
+    private async Task<IReadOnlyList<JsonObject>> ReadAllAsync(string what, string query = "")
+    {
+        var nodes = await Task.WhenAll(processes.Except(ended).Select(process => ReadAsync(process, what, query))).ConfigureAwait(false);
+        ThrowIfFailed();
+        return [.. nodes.SelectMany(node => node)];
+    }
+
+    private void ThrowIfFailed()
+    {
+        if (HasFailed) throw new InvalidOperationException(string.Join('\n', Ended));
+    }
 
     // Empty if the node has just exited. An overloaded node responds with 503, so that request is repeated.
     private async Task<IReadOnlyList<JsonObject>> ReadAsync(NodeProcess process, string what, string query, int attemptsLeft = 10)

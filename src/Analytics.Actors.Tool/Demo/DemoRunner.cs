@@ -25,10 +25,12 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 {
     private static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(10);
     internal static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(30);
 
     // Charging orders wait one second for their window to close, and then for their module call.
     private const int IntervalIdlePolls = 30;
+
+    // If an idle cluster differs from the ledger, the demo waits this many more polls for its own consumer before it reports the differences.
+    private const int ReconcilePolls = 100;
     internal static readonly TimeSpan PrepareLimit = TimeSpan.FromSeconds(10);
 
     private readonly OcppDemo? ocpp = options.IsOcpp ? new OcppDemo(options, pipeline, output) : null;
@@ -69,11 +71,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     {
         var sources = broker.SourcePartitions.Keys.ToHashSet(StringComparer.Ordinal);
         var ledger = new DemoLedger(pipeline, broker.Shards);
-        var view = new DemoView(cluster, ledger.Progress, pipeline, options.Duration);
-        var table = new LiveTable();
-        using var showing = new CancellationTokenSource();
-        var shown = table.RunAsync(showing.Token);
-        var viewing = view.RunAsync(table, showing.Token);
+        await using var view = new DemoView(cluster, ledger.Progress, pipeline, options.Duration);
+        view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
         if (options.Nodes > 1) await output.WriteLineAsync(cluster.Addresses).ConfigureAwait(false);
 
@@ -87,19 +86,11 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         ledger.SteadyFromMs = DemoFeed.NowMs + DemoReport.SteadyFromSecond * 1_000;
         view.Phase = "running";
         var begun = Stopwatch.StartNew();
-        await ProduceAsync(feed, broker.Shards, begun, cluster.Failure, cancellation).ConfigureAwait(false);
+        await ProduceAsync(feed, broker.Shards, begun, cluster, cancellation).ConfigureAwait(false);
         var seconds = begun.Elapsed.TotalSeconds;
         view.Phase = "draining";
-        List<LedgerCheck> further = [];
-        var isFlushed = feed.Flush(TimeSpan.FromSeconds(10));
-        var drained = isFlushed
-            && await DrainAsync(cluster, ledger, sources, pipeline.Modules.Values.Any(module => module is { Enabled: true, IntervalMs: not null }))
-            .ConfigureAwait(false);
-        further.Add(new LedgerCheck("all pending work finished", drained,
-            drained
-                ? ""
-                : $"no progress for {DrainLimit.TotalSeconds:0} s: "
-                    + (isFlushed ? await cluster.PendingWorkAsync().ConfigureAwait(false) : "the broker did not acknowledge all records")));
+        var stall = await DrainAsync(cluster, producer, ledger, sources).ConfigureAwait(false);
+        List<LedgerCheck> further = [new("all pending work finished", stall is null, stall ?? "")];
 
         var marks = await cluster.ChecksumsAsync().ConfigureAwait(false);
         var counters = await cluster.ReadAsync().ConfigureAwait(false);
@@ -111,9 +102,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         further.Add(new LedgerCheck("no record was lost before reaching its shard", counters.Missing == 0 || options.Drop > 0, $"{counters.Missing} missing"));
         further.Add(new LedgerCheck("late results occurred only with timed-out batches", ledger.LateOutcomes == 0 || counters.BatchesTimedOut > 0,
             $"{ledger.LateOutcomes} late, {counters.BatchesTimedOut} timed out"));
-        table.Complete();
-        await showing.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAny(Task.WhenAll(shown, viewing), Task.Delay(TimeSpan.FromSeconds(2), CancellationToken.None)).ConfigureAwait(false);
+        await view.DisposeAsync().ConfigureAwait(false);
 
         report = report with
         {
@@ -190,12 +179,12 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         };
     }
 
-    private async Task ProduceAsync(DemoFeed feed, int shards, Stopwatch begun, Task failure, CancellationToken cancellation)
+    private async Task ProduceAsync(DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
     {
         try
         {
-            if (options.Records is { } records) await ReplayAsync(records, feed, shards, begun, failure, cancellation).ConfigureAwait(false);
-            else await SimulateAsync(feed, shards, begun, failure, cancellation).ConfigureAwait(false);
+            if (options.Records is { } records) await ReplayAsync(records, feed, shards, begun, cluster, cancellation).ConfigureAwait(false);
+            else await SimulateAsync(feed, shards, begun, cluster, cancellation).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -203,7 +192,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         }
     }
 
-    private async Task SimulateAsync(DemoFeed feed, int shards, Stopwatch begun, Task failure, CancellationToken cancellation)
+    private async Task SimulateAsync(DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
     {
         var fleet = new StationFleet(new FleetOptions
         {
@@ -214,7 +203,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             TimeZone = pipeline.TimeZone,
             BadRecordEveryMs = Math.Clamp((long)(options.Duration.TotalMilliseconds / 32), 100, 1_000),
         });
-        while (begun.Elapsed < options.Duration && !failure.IsCompleted)
+        while (begun.Elapsed < options.Duration && !cluster.HasFailed)
         {
             foreach (var record in fleet.Next(DemoFeed.NowMs, 2_000))
             {
@@ -227,51 +216,50 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         }
     }
 
-    private async Task ReplayAsync(IEnumerable<DueRecord> records, DemoFeed feed, int shards, Stopwatch begun, Task failure, CancellationToken cancellation)
+    private async Task ReplayAsync(
+        IEnumerable<DueRecord> records, DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
     {
         foreach (var (due, record) in records)
         {
             if (due > begun.Elapsed) await Task.Delay(due - begun.Elapsed, cancellation).ConfigureAwait(false);
-            if (begun.Elapsed >= options.Duration || failure.IsCompleted) return;
+            if (begun.Elapsed >= options.Duration || cluster.HasFailed) return;
             // Replayed stations send their week of history on this topic, all at the same time.
             await feed.SendAsync(record.Topic == ScheduleTopics.RealtimeData ? record.InBurst() : record, shards, cancellation).ConfigureAwait(false);
             await feed.ThrottleAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <param name="isEndless">Some module is called by the clock: there is always something to do.</param>
-    private static async Task<bool> DrainAsync(IDemoCluster cluster, DemoLedger ledger, IReadOnlySet<string> sources, bool isEndless)
+    /// <summary>Waits until the cluster is idle. Returns null then, or describes the work that has stalled.</summary>
+    private async Task<string?> DrainAsync(IDemoCluster cluster, StationProducer producer, DemoLedger ledger, IReadOnlySet<string> sources)
     {
-        var (waited, sinceProgress) = (Stopwatch.StartNew(), Stopwatch.StartNew());
-        var quiet = 0;
-        var (uploads, parts) = (-1L, -1L);
-        while (sinceProgress.Elapsed < DrainLimit && !cluster.Failure.IsCompleted)
+        // A module with an interval trigger always has more calls and uploads, so only batches and lag show the work that records have caused.
+        var isEndless = pipeline.Modules.Values.Any(module => module is { Enabled: true, IntervalMs: not null });
+        var idlePolls = isEndless ? IntervalIdlePolls : cluster.IdlePolls;
+        try
         {
-            // A backlog takes as long as it takes: brokers that keep everything let one grow.
-            var applied = await cluster.AppliedEventsAsync(sources).ConfigureAwait(false);
-            if (applied > parts) sinceProgress.Restart();
-            parts = applied;
-            if (isEndless)
+            DemoFeed.Flush(producer);
+            var monitor = new StallMonitor(TimeProvider.System);
+            while (monitor.IdlePolls < idlePolls + ReconcilePolls)
             {
-                // What the records led to is done when no batch has been open for a while.
-                var activity = await cluster.ReadAsync().ConfigureAwait(false);
-                quiet = activity.OpenBatchesByModule.Values.Sum() + activity.LagByTopic.Values.Sum() == 0
-                    && ledger.IsReconciled(await cluster.ChecksumsAsync().ConfigureAwait(false)) ? quiet + 1 : 0;
-                if (quiet >= IntervalIdlePolls) return true;
+                var applied = await cluster.AppliedEventsAsync(sources).ConfigureAwait(false);
+                var read = ledger.Progress();
+                if (isEndless) monitor.Observe(applied, DescribeBacklog(await cluster.ReadAsync().ConfigureAwait(false)));
+                else monitor.Observe(applied + read.UploadsRead + read.DeadLettersRead, await cluster.PendingWorkAsync().ConfigureAwait(false));
+                if (monitor.IdlePolls >= idlePolls && ledger.IsReconciled(await cluster.ChecksumsAsync().ConfigureAwait(false))) break;
                 await Task.Delay(100, CancellationToken.None).ConfigureAwait(false);
-                continue;
             }
 
-            // Quiet: nothing owed, nothing waiting, nothing new read back, several times in a row.
-            var progress = ledger.Progress();
-            var isQuiet = await cluster.PendingWorkAsync().ConfigureAwait(false) is "" && progress.UploadsRead + progress.DeadLettersRead == uploads;
-            uploads = progress.UploadsRead + progress.DeadLettersRead;
-            quiet = isQuiet ? quiet + 1 : 0;
-            if (quiet >= cluster.IdlePolls && (ledger.IsReconciled(await cluster.ChecksumsAsync().ConfigureAwait(false)) || waited.Elapsed > DrainLimit / 3))
-                return true;
-            await Task.Delay(100, CancellationToken.None).ConfigureAwait(false);
+            return null;
         }
+        catch (TimeoutException stalled)
+        {
+            return stalled.Message;
+        }
+    }
 
-        return false;
+    private static string DescribeBacklog(DemoActivity activity)
+    {
+        var (batches, lag) = (activity.OpenBatchesByModule.Values.Sum(), activity.LagByTopic.Values.Sum());
+        return batches + lag == 0 ? "" : $"{batches} open batches, lag of {lag} records";
     }
 }

@@ -4,14 +4,17 @@ using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tool.Demo;
 
-/// <summary>Takes a snapshot of the running demo every half second, for the live table.</summary>
-internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readProgress, PipelineConfiguration pipeline, TimeSpan duration)
+/// <summary>Takes a snapshot of the running demo every half second, and shows it in the live table until the view is disposed.</summary>
+internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readProgress, PipelineConfiguration pipeline, TimeSpan duration) : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly Stopwatch elapsed = Stopwatch.StartNew();
     private readonly Dictionary<string, long> records = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> calls = new(StringComparer.Ordinal);
+    private readonly LiveTable table = new();
+    private readonly CancellationTokenSource stopping = new();
+    private Task showing = Task.CompletedTask;
     private TimeSpan? total;
 
     /// <summary>Starting, running, draining.</summary>
@@ -24,7 +27,19 @@ internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readPr
         Phase = "running";
     }
 
-    public async Task RunAsync(LiveTable table, CancellationToken cancellation)
+    public void Show() => showing = Task.WhenAll(table.RunAsync(stopping.Token), PollAsync(stopping.Token));
+
+    /// <summary>Ends the live table, so that a report or an error can follow it. A suspended terminal delays this by at most two seconds.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (stopping.IsCancellationRequested) return;
+        table.Complete();
+        await stopping.CancelAsync().ConfigureAwait(false);
+        await Task.WhenAny(showing, Task.Delay(TimeSpan.FromSeconds(2), CancellationToken.None)).ConfigureAwait(false);
+        stopping.Dispose();
+    }
+
+    private async Task PollAsync(CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(Interval);
         try

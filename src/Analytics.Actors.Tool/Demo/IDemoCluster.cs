@@ -4,6 +4,7 @@ using Analytics.Actors.Tool.Demo.Verification;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>The cluster that the demo monitors and checks: one in-process node, or several node processes.</summary>
+/// <remarks>If no node is left, the queries throw an <see cref="InvalidOperationException"/> with the reason instead of returning empty counts.</remarks>
 internal interface IDemoCluster : IAsyncDisposable
 {
     /// <summary>How many run.</summary>
@@ -15,8 +16,8 @@ internal interface IDemoCluster : IAsyncDisposable
     /// <summary>The number of consecutive idle polls, 100 ms apart, after which the cluster counts as drained.</summary>
     int IdlePolls { get; }
 
-    /// <summary>Ends, faulted, where no node is left.</summary>
-    Task Failure { get; }
+    /// <summary>Whether no node is left.</summary>
+    bool HasFailed { get; }
 
     /// <summary>Starts the nodes and waits until all shards run.</summary>
     Task StartAsync(CancellationToken cancellation);

@@ -39,9 +39,8 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     public async Task<int> RunAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
         var outputs = new OutputReader(broker.Topics.DeadLetters, [.. pipeline.Handlers.Select(handler => handler.OutputTopic)]);
-        var (view, table) = (new DemoView(cluster, outputs.Progress, pipeline, options.Duration), new LiveTable());
-        using var showing = new CancellationTokenSource();
-        var shown = Task.WhenAll(table.RunAsync(showing.Token), view.RunAsync(table, showing.Token));
+        await using var view = new DemoView(cluster, outputs.Progress, pipeline, options.Duration);
+        view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
         await using var reader = new DataConsumer(broker.Kafka, $"{broker.Group}.read-back", outputs);
         foreach (var (partition, begin) in broker.ReadBackFrom) await reader.Assign(partition, begin).ConfigureAwait(false);
@@ -57,13 +56,11 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         }
         catch (TimeoutException stalled)
         {
-            unfinished.Add($"no progress for {OcppFeed.StallLimit.TotalSeconds:0} s: {stalled.Message}");
+            unfinished.Add(stalled.Message);
         }
 
         var report = await StopAndCheckAsync(run, unfinished).ConfigureAwait(false);
-        table.Complete();
-        await showing.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAny(shown, Task.Delay(TimeSpan.FromSeconds(2), CancellationToken.None)).ConfigureAwait(false);
+        await view.DisposeAsync().ConfigureAwait(false);
         await output.WriteLineAsync(Screen.Fit(report.ToText(), Screen.Width)).ConfigureAwait(false);
         if (options.Report is { } file) await File.WriteAllTextAsync(file, report.ToJson(), CancellationToken.None).ConfigureAwait(false);
         return report.Verdict == "passed" ? 0 : 1;
@@ -93,7 +90,7 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
 
             await Task.Delay(PollInterval, CancellationToken.None).ConfigureAwait(false);
         }
-        while (live.Elapsed < options.Duration && !cancellation.IsCancellationRequested && !run.Cluster.Failure.IsCompleted);
+        while (live.Elapsed < options.Duration && !cancellation.IsCancellationRequested && !run.Cluster.HasFailed);
 
         run.View.Phase = "draining";
         await feed.SendAsync(fleet.Finish(), CancellationToken.None).ConfigureAwait(false);
@@ -106,8 +103,8 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     private static async Task DrainAsync(Run run, CancellationToken cancellation)
     {
         await run.Feed.FlushAsync(cancellation).ConfigureAwait(false);
-        var (stalled, before) = (Stopwatch.StartNew(), (0L, 0L));
-        for (var idlePolls = 0; idlePolls < run.Cluster.IdlePolls;)
+        var monitor = new StallMonitor(TimeProvider.System);
+        while (monitor.IdlePolls < run.Cluster.IdlePolls)
         {
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
             var activity = await run.Cluster.ReadAsync().ConfigureAwait(false);
@@ -115,10 +112,7 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
             var pending = fetched < run.Feed.Records ? $"the node fetched only {fetched} of {run.Feed.Records} records"
                 : uploads < activity.UploadsByTopic.Values.Sum() && run.Outputs.Failures.Count == 0 ? "the demo has not consumed all uploads"
                 : await run.Cluster.PendingWorkAsync().ConfigureAwait(false);
-            var isProgressing = (fetched, uploads) != before;
-            if (isProgressing) stalled.Restart();
-            if (stalled.Elapsed > OcppFeed.StallLimit) throw new TimeoutException(pending);
-            (before, idlePolls) = ((fetched, uploads), pending.Length > 0 || isProgressing ? 0 : idlePolls + 1);
+            monitor.Observe(fetched + uploads, pending);
         }
     }
 

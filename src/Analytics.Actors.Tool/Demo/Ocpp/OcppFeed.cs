@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tool.Demo.Fleet;
@@ -15,8 +14,6 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// <param name="drop">The maximum number of frames that the node drops on purpose.</param>
 internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, string topic, int drop)
 {
-    public static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(60);
-
     // A frame has less than 1 KB on average, and the embedded broker retains 5 MB per partition.
     private const int BacklogMax = 1_000, CheckEvery = 250;
 
@@ -45,9 +42,11 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
 
     /// <summary>Waits until the broker has acknowledged all records and the node has applied all frames.</summary>
     /// <exception cref="TimeoutException">The broker or the node makes no progress.</exception>
-    public Task FlushAsync(CancellationToken cancellation) => producer.Flush(StallLimit)
-        ? AwaitBacklogAsync(0, cancellation)
-        : throw new TimeoutException("the broker did not acknowledge all records");
+    public Task FlushAsync(CancellationToken cancellation)
+    {
+        DemoFeed.Flush(producer);
+        return AwaitBacklogAsync(0, cancellation);
+    }
 
     /// <summary>Describes the partitions whose frames were not applied exactly once.</summary>
     public async Task<IReadOnlyList<string>> DifferencesAsync()
@@ -71,17 +70,14 @@ internal sealed class OcppFeed(StationProducer producer, IDemoCluster cluster, s
 
     private async Task AwaitBacklogAsync(int backlogMax, CancellationToken cancellation)
     {
-        var (stalled, before) = (Stopwatch.StartNew(), -1L);
+        var monitor = new StallMonitor(TimeProvider.System);
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            if (cluster.Failure.IsFaulted) await cluster.Failure.ConfigureAwait(false);
             var applied = (await AppliedAsync().ConfigureAwait(false)).Sum(mark => mark.Count);
             var open = (await cluster.ReadAsync().ConfigureAwait(false)).OpenBatchesByModule.Values.Sum();
             if (Frames - FaultInjector.DroppedOf(Frames, drop) - applied <= backlogMax && open <= OpenBatchesMax) return;
-            if (applied > before) stalled.Restart();
-            if (stalled.Elapsed > StallLimit) throw new TimeoutException($"the node applied only {applied} of {Frames} frames, and has {open} open batches");
-            before = applied;
+            monitor.Observe(applied, $"the node applied only {applied} of {Frames} frames, and has {open} open batches");
             await Task.Delay(20, cancellation).ConfigureAwait(false);
         }
     }
