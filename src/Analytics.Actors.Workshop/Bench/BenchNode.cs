@@ -120,7 +120,6 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         while (last.Applied < log.Events)
         {
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
-            if (process.HasExited) throw new BenchFailedException($"The node exited unexpectedly. Last output: {process.LastLine}");
             var look = await PollAsync(cancellation).ConfigureAwait(false) ?? last;
             if (look.Applied > last.Applied) quiet.Restart();
             if (quiet.Elapsed > StallTimeout)
@@ -187,8 +186,10 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     public static JsonObject HighStationLimit() => new() { ["limits"] = new JsonObject { ["entities"] = 50_000 } };
 
     /// <summary>What the node tells of itself; null while it does not answer.</summary>
+    /// <exception cref="BenchFailedException">The node's process has exited.</exception>
     public async Task<JsonNode?> GetAsync(string what, CancellationToken cancellation)
     {
+        process.ThrowIfExited();
         try
         {
             using var answer = await http.GetAsync(new Uri(address, $"api/v1/{what}"), cancellation).ConfigureAwait(false);

@@ -13,10 +13,11 @@ internal sealed class BenchProcess : IAsyncDisposable
     // Linux counts processor time of processes in hundredths of a second.
     private const double TicksPerSecond = 100;
 
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20), OutputLimit = TimeSpan.FromSeconds(2);
 
     private readonly Process process;
     private readonly string command;
+    private readonly Task exited;
     private readonly Lock gate = new();
     private readonly List<(Predicate<string> IsMeant, TaskCompletionSource<string> Found)> waiting = [];
     private string lastLine = "";
@@ -30,7 +31,7 @@ internal sealed class BenchProcess : IAsyncDisposable
         process.Start();
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
-        _ = process.WaitForExitAsync().ContinueWith(_ => FailWaiting(), TaskScheduler.Default);
+        exited = process.WaitForExitAsync().ContinueWith(_ => FailWaiting(), TaskScheduler.Default);
     }
 
     public static BenchProcess Start(string verb, params IEnumerable<string> arguments) => StartOf(null, verb, arguments);
@@ -66,6 +67,15 @@ internal sealed class BenchProcess : IAsyncDisposable
     public bool HasExited => process.HasExited;
 
     public string LastLine => lastLine;
+
+    /// <summary>Fails with the process's last output if it has exited. A node that stops on its own prints the reason last.</summary>
+    public void ThrowIfExited()
+    {
+        if (!process.HasExited) return;
+        // The exit can be visible before the last line has been read.
+        exited.Wait(OutputLimit);
+        throw Exited();
+    }
 
     /// <summary>Processor time so far, of all its threads.</summary>
     public double ProcessorSeconds()
@@ -151,11 +161,13 @@ internal sealed class BenchProcess : IAsyncDisposable
         }
     }
 
+    private BenchFailedException Exited() => new($"\"analytics {command}\" exited. Last output: {lastLine}");
+
     private void FailWaiting()
     {
         lock (gate)
         {
-            foreach (var (_, found) in waiting) found.TrySetException(new BenchFailedException($"\"analytics {command}\" exited. Last output: {lastLine}"));
+            foreach (var (_, found) in waiting) found.TrySetException(Exited());
             waiting.Clear();
         }
     }

@@ -83,7 +83,7 @@ internal sealed class LatencyScenario : IBenchScenario
         var (broker, workload, log, arrivals) = (setup.Broker, setup.Workload, setup.Log, setup.Arrivals);
         var number = (long)WarmRecords;
         await node.ConsumeAllAsync(log, cancellation).ConfigureAwait(false);
-        await arrivals.ReachAsync(number, MaxWait, cancellation).ConfigureAwait(false);
+        await arrivals.ReachAsync(node, number, MaxWait, cancellation).ConfigureAwait(false);
 
         using (var feed = new BenchFeed(broker.Kafka, Linger))
         {
@@ -100,7 +100,7 @@ internal sealed class LatencyScenario : IBenchScenario
             feed.Finish();
         }
 
-        await arrivals.ReachAsync(number, MaxWait, cancellation).ConfigureAwait(false);
+        await arrivals.ReachAsync(node, number, MaxWait, cancellation).ConfigureAwait(false);
         await node.CheckAsync(log, cancellation).ConfigureAwait(false);
         var repeated = arrivals.Repeated;
         if (repeated > 0 || arrivals.Count != number)
@@ -125,7 +125,7 @@ internal sealed class LatencyScenario : IBenchScenario
         var number = options.Records ?? DefaultRecords;
         await using var setup = await Setup.StartAsync(node, isKeyed, number, options, progress, cancellation).ConfigureAwait(false);
         var read = await node.ConsumeAllAsync(setup.Log, cancellation).ConfigureAwait(false);
-        await setup.Arrivals.ReachAsync(number, MaxWait, cancellation).ConfigureAwait(false);
+        await setup.Arrivals.ReachAsync(node, number, MaxWait, cancellation).ConfigureAwait(false);
         var processorSeconds = node.Process.ProcessorSeconds() - read.ProcessorSecondsBefore;
         await node.StopAsync(cancellation).ConfigureAwait(false);
         return (number / Stopwatch.GetElapsedTime(setup.Arrivals.FirstAt, setup.Arrivals.LastAt).TotalSeconds, processorSeconds * 1e6 / number);
@@ -161,7 +161,7 @@ internal sealed class LatencyScenario : IBenchScenario
         await feed.PaceAsync(
             perSecond, seconds, Next, (partition, offset, dueAt) => arrivals.Due(Key(partition, offset), dueAt), cancellation).ConfigureAwait(false);
         feed.Finish();
-        await arrivals.ReachAsync(number, MaxWait, cancellation).ConfigureAwait(false);
+        await arrivals.ReachAsync(null, number, MaxWait, cancellation).ConfigureAwait(false);
         chain.Finish();
         return arrivals.Milliseconds();
     }
@@ -266,11 +266,12 @@ internal sealed class LatencyScenario : IBenchScenario
             lock (gate) dueAt.Add(key, at);
         }
 
-        public async Task ReachAsync(long count, TimeSpan limit, CancellationToken cancellation)
+        public async Task ReachAsync(BenchNode? node, long count, TimeSpan limit, CancellationToken cancellation)
         {
             var waited = Stopwatch.StartNew();
             while (Count < count)
             {
+                node?.Process.ThrowIfExited();
                 if (waited.Elapsed > limit) throw new BenchFailedException($"Only {Count} of {count} records arrived within {limit.TotalSeconds:0} s.");
                 await Task.Delay(20, cancellation).ConfigureAwait(false);
             }

@@ -110,8 +110,6 @@ internal sealed class BenchCluster : IAsyncDisposable
         var (unchanged, last) = (Stopwatch.StartNew(), "");
         while (await poll().ConfigureAwait(false) is (false, var state))
         {
-            if (Processes.FirstOrDefault(process => process.HasExited) is { } exited)
-                throw new BenchFailedException($"A node exited unexpectedly. Last output: {exited.LastLine}");
             if (state != last) unchanged.Restart();
             last = state;
             if (unchanged.Elapsed > StallTimeout)

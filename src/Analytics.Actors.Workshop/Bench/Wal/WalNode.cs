@@ -58,10 +58,11 @@ internal sealed partial class WalNode : IAsyncDisposable
     /// <summary>Returns the node's counters, and its CPU time without that of its Python workers.</summary>
     public async Task<(long Records, long Uploads, long Commits, double ProcessorSeconds)> CountAsync(CancellationToken cancellation)
     {
+        process!.ThrowIfExited();
         var text = await http.GetStringAsync(new Uri("api/v1/counters?scope=node", UriKind.Relative), cancellation).ConfigureAwait(false);
         var counters = JsonNode.Parse(text)!;
         long Sum(string name) => counters[name]!.AsObject().Sum(count => (long)count.Value!);
-        return (Sum("records_fetched"), Sum("uploads"), (long)counters["checkpoints"]!, process!.ProcessorSeconds());
+        return (Sum("records_fetched"), Sum("uploads"), (long)counters["checkpoints"]!, process.ProcessorSeconds());
     }
 
     /// <summary>Returns the total duration of all commits in seconds, and the cumulative buckets of their histogram.</summary>
