@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core;
@@ -18,12 +17,10 @@ public class BrokerAndNodeTests
     private const string Param = "SCHEDULE-STATION-PARAM";
     private const string Realtime = "SCHEDULE-STATION-REALTIME-DATA";
     private const string Price = "SCHEDULE-CAR-PRICE";
-    private const string Calendar = "SCHEDULE-ENVIRONMENT-CALENDAR";
     private const int StationsPerRecord = 5;
     private const double PowerKw = 12.5;
     private const double FeePerKwh = 0.8;
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(180);
-    private static readonly TimeSpan RoundLimit = TimeSpan.FromSeconds(5);
     private static readonly string[] Stations = [.. Enumerable.Range(1, 40).Select(number => $"station-{number}")];
 
     [Fact]
@@ -48,6 +45,7 @@ public class BrokerAndNodeTests
 
             waited.ShouldBeGreaterThan(0);
 
+            await flow.AtLeastAsync(flow.Count + 20);
             await processes.KillNodeAsync();
             await processes.StartNodeAsync();
             await flow.AtLeastAsync(flow.Count + 50);
@@ -75,30 +73,14 @@ public class BrokerAndNodeTests
     // Every station gets its grid, and both results that guidance requires.
     private static async Task<List<SentRecord>> WarmUpAsync(NodeProcesses processes)
     {
-        List<SentRecord> sent =
-            [await SentRecord.SendAsync(processes.Producer, Calendar, """{"calendar":[{"date":"2023-04-01","isHoliday":0,"isWeekend":1}]}""", [])];
+        List<SentRecord> sent = [new(await processes.SendCalendarAsync(), [], IsFlow: false)];
         foreach (var stations in Stations.Chunk(StationsPerRecord))
             sent.Add(await SentRecord.SendAsync(processes.Producer, Param, ParamJson(stations), stations));
-        // Once more where the calendar, in another partition, came after a station's grid: it triggers nothing by itself.
-        var ready = new HashSet<string>(StringComparer.Ordinal);
-        for (var round = 0; round < 10 && ready.Count < Stations.Length; round++)
-        {
-            foreach (var stations in Stations.Where(station => !ready.Contains(station)).Chunk(StationsPerRecord))
-            {
-                sent.Add(await SentRecord.SendAsync(processes.Producer, Realtime, RealtimeJson(stations), stations));
-            }
-
-            var waited = Stopwatch.StartNew();
-            await Wait.UntilAsync(
-                () =>
-                {
-                    foreach (var upload in Read(processes, NodeProcesses.Guidance)) ready.UnionWith(upload.Stations.Keys);
-                    return ready.Count == Stations.Length || waited.Elapsed > RoundLimit;
-                },
-                ReadLimit, () => "");
-        }
-
-        ready.Count.ShouldBe(Stations.Length, $"stations with guidance; the node {processes.Node.State()}");
+        foreach (var stations in Stations.Chunk(StationsPerRecord))
+            sent.Add(await SentRecord.SendAsync(processes.Producer, Realtime, RealtimeJson(stations), stations));
+        await Wait.UntilAsync(
+            () => !Stations.Except(Read(processes, NodeProcesses.Guidance).SelectMany(upload => upload.Stations.Keys)).Any(),
+            ReadLimit, () => $"guidance for every station; the node {processes.Node.State()}");
         return sent;
     }
 
@@ -180,10 +162,10 @@ public class BrokerAndNodeTests
 
     private static string RealtimeJson(IEnumerable<string> stations)
     {
-        var newest = DateTimeOffset.UtcNow.ToOffset(TimeSpan.FromHours(8));
+        var newest = DateTimeOffset.UtcNow;
         return "{\"realTimeData\":[" + string.Join(',', stations.SelectMany(station => Enumerable.Range(0, 168).Select(hour => string.Create(
             CultureInfo.InvariantCulture,
-            $$"""{"stationId":"{{station}}","sendTime":"{{newest.AddHours(-hour):yyyy-MM-dd HH}}:00:00","outputPowerPerStationAvg":{{PowerKw}}}""")))) + "]}";
+            $$"""{"stationId":"{{station}}","sendTime":"{{NodeProcesses.LocalHour(newest.AddHours(-hour))}}","outputPowerPerStationAvg":{{PowerKw}}}""")))) + "]}";
     }
 
     private static string PriceJson(IEnumerable<string> stations)
@@ -224,6 +206,8 @@ public class BrokerAndNodeTests
     /// <summary>Sends a record of station parameters every few milliseconds until it is disposed. After disposal, all records are acknowledged.</summary>
     private sealed class Flow : IAsyncDisposable
     {
+        // The flow pauses this many records after the count that the test last waited for. Otherwise a slow restart would build an unlimited backlog.
+        private const int AheadMax = 100;
         private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(15);
 
         private readonly NodeProcesses processes;
@@ -232,6 +216,7 @@ public class BrokerAndNodeTests
         private readonly CancellationTokenSource stop = new();
         private readonly Lock gate = new();
         private readonly Task running;
+        private volatile int countMax = AheadMax;
 
         public Flow(NodeProcesses processes, List<SentRecord> sent)
         {
@@ -250,7 +235,11 @@ public class BrokerAndNodeTests
             get { lock (gate) return sending.Count(record => !record.IsCompleted); }
         }
 
-        public Task AtLeastAsync(int records) => Wait.UntilAsync(() => Count >= records, ReadLimit, () => $"{records} records are sent");
+        public Task AtLeastAsync(int records)
+        {
+            countMax = records + AheadMax;
+            return Wait.UntilAsync(() => Count >= records, ReadLimit, () => $"{records} records are sent");
+        }
 
         /// <summary>All that has been sent by now.</summary>
         public Task AllAcknowledgedAsync()
@@ -273,6 +262,7 @@ public class BrokerAndNodeTests
             {
                 for (var number = 0; await timer.WaitForNextTickAsync(stop.Token); number++)
                 {
+                    if (Count >= countMax) continue;
                     var stations = Enumerable.Range(0, StationsPerRecord)
                         .Select(position => Stations[(number * StationsPerRecord + position * 3) % Stations.Length]).Distinct().ToArray();
                     var sends = SentRecord.SendAsync(processes.Producer, Param, ParamJson(stations), stations, isFlow: true);

@@ -42,7 +42,7 @@ public class DemoTests
               "modules": {
                 "m_raises": { "topics": ["SCHEDULE-STATION-REALTIME-DATA"], "code": "python:odd:raises" },
                 "m_nothing": { "topics": ["SCHEDULE-CAR-PRICE"], "code": "python:odd:nothing" },
-                "m_slow": { "topics": ["SCHEDULE-STATION-PARAM"], "code": "python:odd:slow", "batch": { "deadline": "60s" } },
+                "m_slow": { "topics": ["SCHEDULE-STATION-PARAM"], "code": "python:odd:slow", "batch": { "deadline": "10min" } },
                 "m_by_the_clock": { "topics": ["SCHEDULE-DEVICE-GUN"], "code": "python:odd:nothing", "batch": "none", "trigger": { "interval": "2s" } },
                 "m_without_code": { "topics": ["SCHEDULE-DEVICE-METER"] },
             """, StringComparison.Ordinal));

@@ -83,7 +83,7 @@ public class FairnessTests(ITestOutputHelper log)
                 "{{Fresh}}": { "start": "earliest" }
               },
               "modules": {
-                "{{FreshModule}}": { "topics": ["{{Fresh}}"], "batch": { "kind": "record", "deadline": "60s" } },
+                "{{FreshModule}}": { "topics": ["{{Fresh}}"] },
                 "{{BacklogModule}}": { "topics": ["{{Backlog}}"], "batch": "none", "trigger": { "event": true, "interval": "1h" } }
               }
             }

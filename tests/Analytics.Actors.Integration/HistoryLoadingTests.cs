@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Integration.Support;
 
@@ -31,12 +30,12 @@ public class HistoryLoadingTests
 
     private static async Task SendAsync(NodeProcesses processes)
     {
-        await processes.Producer.SendAsync("SCHEDULE-ENVIRONMENT-CALENDAR", null, """{"calendar":[{"date":"2023-04-01","isHoliday":0,"isWeekend":1}]}""");
+        await processes.SendCalendarAsync();
         await processes.Producer.SendAsync("SCHEDULE-STATION-PARAM", null, """[{"stationId":"a","gunNum":1,"gridCapacity":630}]""");
         var gunPower = new JsonObject { ["gunNo"] = new JsonArray("1"), ["outputPowerPerGunAvg"] = new JsonArray(10) };
         var row = new JsonObject
         {
-            ["stationId"] = "a", ["sendTime"] = DateTime.UtcNow.ToString("yyyy-MM-dd HH:00:00", CultureInfo.InvariantCulture),
+            ["stationId"] = "a", ["sendTime"] = NodeProcesses.LocalHour(DateTimeOffset.UtcNow),
             ["outputPowerPerStationAvg"] = 10, ["gunPower"] = gunPower,
         };
         await processes.Producer.SendAsync("SCHEDULE-STATION-REALTIME-DATA", null, new JsonObject { ["realTimeData"] = new JsonArray(row) }.ToJsonString());

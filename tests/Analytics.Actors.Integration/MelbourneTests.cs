@@ -24,7 +24,7 @@ public class MelbourneTests
     private const string GuidanceTopic = "MODULE-OUTPUT-STATION_GUIDANCE";
     private const int Days = 60;
     private const int RestartDay = 30;
-    private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StepLimit = Waiting.Timeout;
 
     [SharedDataFact]
     public async Task Sixty_days_give_the_windows_and_uploads_that_the_files_give()

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Node.Hosting;
 using Xunit.Abstractions;
@@ -17,37 +18,32 @@ public class PythonWorkerTests(ITestOutputHelper log)
     [Fact]
     public async Task Results_of_killed_workers_are_neither_lost_nor_doubled()
     {
-        await using var run = await PythonRun.StartAsync("def f(station_id, module_input):\n    return {'n': module_input['n']}\n",
+        await using var run = await PythonRun.StartAsync(
+            "import os\ndef f(station_id, module_input):\n    return {'n': module_input['n'], 'process': os.getpid()}\n",
             "def f(station_id, module_input):\n    return None\n");
         var all = $"[{string.Join(',', Enumerable.Range(0, Stations).Select(station => $$"""{"stationId":"s{{station}}","n":NUMBER}"""))}]";
         List<Task<Acknowledged>> sent = [];
-        var killed = 0;
+        HashSet<int> killed = [];
         using (var timer = new PeriodicTimer(Period))
         {
-            var begun = Stopwatch.StartNew();
-            while (killed < Kills && begun.Elapsed < ReadLimit && await timer.WaitForNextTickAsync())
+            var (begun, sinceKill) = (Stopwatch.StartNew(), Stopwatch.StartNew());
+            while (killed.Count < Kills && sinceKill.Elapsed < ReadLimit && await timer.WaitForNextTickAsync())
             {
-                // On a machine with other work a longer backlog would only bring batches to their deadline.
+                // The limit keeps the backlog short on a slow machine.
                 if (sent.Count - run.Reader.Count < BacklogMost)
                     sent.Add(run.Producer.SendAsync("MEASURED", null, all.Replace("NUMBER", $"{sent.Count}", StringComparison.Ordinal)));
-                // Only one that works: what runs when it dies is what could get lost.
-                if (run.Workers("patient") is not { Running.Count: > 0, Status.Processes: [.., var last] }) continue;
-                try
-                {
-                    using var process = Process.GetProcessById(last);
-                    process.Kill();
-                    killed++;
-                }
-                catch (ArgumentException)
-                {
-                    // It has been killed already.
-                }
+                // Only a process that has returned a result is killed. Five deaths without a result in between are a crash loop, which fails calls.
+                if (run.Reader.Records is not [.., var newest] || run.Workers("patient").Running.Count == 0) continue;
+                var worker = JsonNode.Parse(newest.Value)!["stations"]![0]!["process"]!.GetValue<int>();
+                if (!killed.Add(worker)) continue;
+                Signals.Send(worker, Signal.Kill, () => string.Join('\n', run.Node.Log.Lines.TakeLast(50)));
+                sinceKill.Restart();
             }
 
-            log.WriteLine($"{killed} processes killed in {begun.Elapsed.TotalSeconds:0.0} s, {sent.Count} records");
+            log.WriteLine($"{killed.Count} processes killed in {begun.Elapsed.TotalSeconds:0.0} s, {sent.Count} records");
         }
 
-        killed.ShouldBe(Kills);
+        killed.Count.ShouldBe(Kills);
         var batches = (await Task.WhenAll(sent)).Select((record, number) => (record.BatchId, Number: number))
             .ToDictionary(record => record.BatchId, record => record.Number);
         await Wait.UntilAsync(() => run.Reader.Count >= batches.Count, ReadLimit,

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -18,6 +19,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     public const string Evaluation = "MODULE-OUTPUT-EVALUATION_MODEL";
     public const string Guidance = "MODULE-OUTPUT-STATION_GUIDANCE";
     public const string DeadLetters = Group + ".dead-letters";
+    private const string Calendar = "SCHEDULE-ENVIRONMENT-CALENDAR";
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(180);
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(60);
@@ -93,6 +95,23 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
             async () => (await GetAsync("health")).GetProperty("status").GetString() == "healthy", StartLimit, () => $"the node is healthy; it {node.State()}");
     }
 
+    /// <summary>
+    /// Sends the calendar and waits until every shard has applied it. Kafka does not order records of different topics, and a calendar that arrives
+    /// after a station's records does not trigger the modules that were waiting for it.
+    /// </summary>
+    public async Task<Acknowledged> SendCalendarAsync()
+    {
+        var sent = await Producer.SendAsync(Calendar, null, """{"calendar":[{"date":"2023-04-01","isHoliday":0,"isWeekend":1}]}""");
+        await Wait.UntilAsync(
+            async () => (await GetAsync("api/v1/counters")).TryGetProperty("parts_applied", out var applied)
+                && applied.TryGetProperty(Calendar, out var count) && count.GetInt64() == Shards,
+            StartLimit, () => $"every shard has applied the calendar; the node {Node.State()}");
+        return sent;
+    }
+
+    /// <summary>Formats the start of an hour as stations do: without an offset, in the time zone of the shipped pipeline.</summary>
+    public static string LocalHour(DateTimeOffset time) => time.ToOffset(TimeSpan.FromHours(8)).ToString("yyyy-MM-dd HH:00:00", CultureInfo.InvariantCulture);
+
     /// <summary>host:port of the node's API, as verbs take it.</summary>
     public string Address => api!.Authority;
 
@@ -150,6 +169,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         {
             var module = pipeline.Module(name);
             module["batch"] = new JsonObject { ["kind"] = "record", ["deadline"] = "10min" };
+            module["callTimeout"] = "10min";
             module["onIncomplete"] = "wait";
             if (name == "station_guidance") module["requires"] = new JsonArray(Load, Evaluation);
         }

@@ -18,7 +18,7 @@ internal sealed class PythonRun : IAsyncDisposable
         {
           "topics": { "MEASURED": { "envelope": "list" }, "HANGING": { "envelope": "list" } },
           "modules": {
-            "patient": { "topics": ["MEASURED"], "code": "python:patient:f", "batch": { "kind": "record", "deadline": "170s" } },
+            "patient": { "topics": ["MEASURED"], "code": "python:patient:f" },
             "hanging": { "topics": ["HANGING"], "code": "python:hanging:f", "callTimeout": "10min", "batch": { "kind": "record", "deadline": "10min" } }
           }
         }

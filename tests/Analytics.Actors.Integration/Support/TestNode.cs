@@ -39,6 +39,9 @@ internal sealed class TestNode : IAsyncDisposable
         var pipeline = ShippedPipeline.Read();
         foreach (var (_, module) in pipeline["modules"]!.AsObject())
             if (module!["code"] is not null) module["enabled"] = false;
+        // The node then uses the timeouts for tests.
+        pipeline.Module("load_prediction").Remove("callTimeout");
+        pipeline.Module("load_prediction")["batch"]!.AsObject().Remove("deadline");
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(pipeline.ToJsonString()), "pipeline.json");
         return reading.Configuration ?? throw new InvalidOperationException(string.Join('\n', reading.Problems));
     }
@@ -87,7 +90,7 @@ internal sealed class TestNode : IAsyncDisposable
         var store = new SqliteCheckpointStore(options.Store.Path!, TestTimeouts.Sqlite);
         var host = new NodeHost(options, new NodeDependencies
         {
-            Pipeline = pipeline,
+            Pipeline = pipeline.WithTestTimeouts(),
             Kafka = KafkaClientOptions.ForEmbeddedBroker(options.Kafka.BootstrapServers),
             Store = store,
             Modules = modules ?? BuiltIns(pipeline),

@@ -20,8 +20,8 @@ public sealed class HandlerNodeTests : IAsyncLifetime
         {
           "topics": { "METERS": { "envelope": "list", "fields": ["kw"], "start": "earliest" } },
           "modules": {
-            "m": { "topics": ["METERS"], "code": "python:meter:f", "retries": 1, "retryDelay": "10ms", "callTimeout": "170s",
-                   "batch": { "handler": "python:upload:handler", "deadline": "170s" } }
+            "m": { "topics": ["METERS"], "code": "python:meter:f", "retries": 1, "retryDelay": "10ms", "callTimeout": "10min",
+                   "batch": { "handler": "python:upload:handler", "deadline": "10min" } }
           }
         }
         """;

@@ -19,7 +19,7 @@ public sealed class HandlerReplayNodeTests : IDisposable
     public async Task A_failed_handler_is_replayed_with_the_results_of_1000_stations()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(
-            """ "retries": 0, "callTimeout": "2min", "batch": { "deadline": "2min", "handler": true } """, "\"start\": \"earliest\""));
+            """ "retries": 0, "callTimeout": "10min", "batch": { "deadline": "10min", "handler": true } """, "\"start\": \"earliest\""));
         using var broker = LiveNode.StartBroker(pipeline);
         using var mayFail = new ManualResetEventSlim();
         var inputs = new System.Collections.Concurrent.ConcurrentQueue<string>();

@@ -291,7 +291,7 @@ public sealed class ConfigurationNodeTests : IDisposable
             """ : "")}}
           },
           "modules": {
-            "count": { "topics": ["A"], "pool": "{{pool}}"{{(scope == "global" ? ", \"trigger\": { \"interval\": \"1h\" }" : "")}} }{{(hasExtra ? """
+            "count": { "topics": ["A"], "pool": "{{pool}}", "callTimeout": "10min", {{(scope == "global" ? "\"trigger\": { \"interval\": \"1h\" }" : "\"batch\": { \"deadline\": \"10min\" }")}} }{{(hasExtra ? """
             , "extra": { "topics": ["A"], "batch": "none"
             """ + (scope == "global" ? ", \"trigger\": { \"interval\": \"1h\" }" : "") + " }" : "")}}
           }

@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Analytics.Actors.Tests.Tidy;
 
-/// <summary>Rules that keep test results independent of chance and of the machine's speed.</summary>
+/// <summary>Rules that keep test results independent of chance, of the time of day and of the machine's speed.</summary>
 public partial class RepeatabilityTests
 {
-    private const string UnitTests = "tests/Analytics.Actors.Tests";
+    private const string UnitTests = "tests/Analytics.Actors.Tests", IntegrationTests = "tests/Analytics.Actors.Integration";
 
     [Fact]
     public void Generated_input_has_a_fixed_seed() => Find(UnitTests, Unseeded(), "TestSeed.cs")
@@ -24,9 +24,19 @@ public partial class RepeatabilityTests
         .ShouldBeEmpty("use the TimeProvider of ClusterSystemSettings");
 
     [Fact]
-    public void In_process_nodes_use_the_test_timeouts() => Find(UnitTests, CreatesDependencies())
-        .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File)).Contains("}.WithTestTimeouts()", StringComparison.Ordinal))
-        .ShouldBeEmpty("call WithTestTimeouts on the NodeDependencies, or use LiveNode");
+    public void In_process_nodes_use_the_test_timeouts() => FindInAllTests(CreatesDependencies())
+        .Where(finding => !UsesTestTimeouts().IsMatch(File.ReadAllText(Path.Combine(Repository.Root, finding.File))))
+        .ShouldBeEmpty("call WithTestTimeouts on the NodeDependencies and on their pipeline, or use LiveNode or TestNode");
+
+    // A batch that reaches its deadline is uploaded without its slow stations.
+    [Fact]
+    public void Batches_on_real_time_outlast_the_waits_of_tests() => Find(IntegrationTests, ShortDeadline())
+        .Concat(Find(UnitTests, ShortDeadline()).Where(finding => RunsNode().IsMatch(File.ReadAllText(Path.Combine(Repository.Root, finding.File)))))
+        .ShouldBeEmpty("omit the deadline so that WithTestTimeouts sets it, or use 10min; test deadlines on virtual time");
+
+    [Fact]
+    public void Current_times_do_not_depend_on_a_time_zone() => FindInAllTests(ReadsZonelessTime())
+        .ShouldBeEmpty("use UtcNow and write the offset, or convert the time to the pipeline's time zone first");
 
     [Fact]
     public void Actor_systems_use_the_scheduler_of_nodes() => Find(UnitTests, CreatesActorSystem(), "TestActorSystem.cs", "ClusterSchedulerPerformanceTests.cs")
@@ -64,6 +74,15 @@ public partial class RepeatabilityTests
     [InlineData("new PeriodicTimer(interval, time)", false)]
     public void Uses_of_the_system_clock_are_recognized(string code, bool expected) => BypassesTimeProvider().IsMatch(code).ShouldBe(expected);
 
+    [Theory]
+    [InlineData("""DateTime.UtcNow.ToString("yyyy-MM-dd HH:00:00", culture)""", true)]
+    [InlineData("{DateTimeOffset.UtcNow.AddHours(-1):yyyy-MM-dd HH}:00:00", true)]
+    [InlineData("DateTime.Today", true)]
+    [InlineData("{DateTimeOffset.UtcNow:yyyy-MM-ddTHH:mm:ssZ}", false)]
+    public void Times_without_a_zone_are_recognized(string code, bool expected) => ReadsZonelessTime().IsMatch(code).ShouldBe(expected);
+
+    private static IEnumerable<(string File, int Line)> FindInAllTests(Regex pattern) => Find(UnitTests, pattern).Concat(Find(IntegrationTests, pattern));
+
     // The files in Tidy contain the forbidden words as test data.
     private static IEnumerable<(string File, int Line)> Find(string folder, Regex pattern, params string[] exempt) =>
         from file in Repository.Files(folder, "*.cs")
@@ -89,6 +108,18 @@ public partial class RepeatabilityTests
 
     [GeneratedRegex(@"\bnew NodeDependencies\b")]
     private static partial Regex CreatesDependencies();
+
+    [GeneratedRegex(@"\bPipeline = [^,]*\.WithTestTimeouts\(\).*\}\.WithTestTimeouts\(\)", RegexOptions.Singleline)]
+    private static partial Regex UsesTestTimeouts();
+
+    [GeneratedRegex("""deadline\\?"(: |\] = )\\?"(\d+m?s|[12]min)""")]
+    private static partial Regex ShortDeadline();
+
+    [GeneratedRegex(@"\b(LiveNode|DefectTestNode|HistoryRig|RecomputeCluster|AddAnalytics)\b")]
+    private static partial Regex RunsNode();
+
+    [GeneratedRegex(@"\bDateTime(Offset)?\.(Now|Today)\b|\bUtcNow\b.*yyyy-MM-dd HH")]
+    private static partial Regex ReadsZonelessTime();
 
     [GeneratedRegex(@"\.Down\(\d")]
     private static partial Regex TakesBrokerDown();
