@@ -23,8 +23,8 @@ namespace Analytics.Actors.Tool.Demo;
 /// </summary>
 internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipeline, TextWriter output)
 {
-    private static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(10);
-    internal static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(30);
+    internal static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(120);
 
     // Charging orders wait one second for their window to close, and then for their module call.
     private const int IntervalIdlePolls = 30;
