@@ -51,6 +51,7 @@ public class BrokerAndNodeTests
             await flow.AtLeastAsync(flow.Count + 50);
         }
 
+        sent.AddRange(await ResentAsync(processes, sent));
         await CheckUploadsAsync(processes, sent);
         (await processes.StopNodeAsync()).ShouldBe(0, processes.Node.State());
         await CheckMarksAsync(processes.Database, sent);
@@ -82,6 +83,26 @@ public class BrokerAndNodeTests
             () => !Stations.Except(Read(processes, NodeProcesses.Guidance).SelectMany(upload => upload.Stations.Keys)).Any(),
             ReadLimit, () => $"guidance for every station; the node {processes.Node.State()}");
         return sent;
+    }
+
+    /// <summary>
+    /// Returns the records that are in the log without an acknowledgement. If a broker goes down before it acknowledges a write, the test's producer
+    /// sends the record again, and the embedded broker does not deduplicate it. The node must then apply both copies.
+    /// </summary>
+    private static async Task<List<SentRecord>> ResentAsync(NodeProcesses processes, IReadOnlyList<SentRecord> sent)
+    {
+        var acknowledged = sent.Where(record => record.Record.Topic == Param).ToDictionary(record => (record.Record.Partition, record.Record.Offset));
+        await using var log = await TopicReader.StartAsync(processes.Bootstrap, [KeyValuePair.Create(Param, NodeProcesses.Partitions)]);
+        await Wait.UntilAsync(
+            () => log.Records.Count(record => acknowledged.ContainsKey((record.Partition, record.Offset))) == acknowledged.Count,
+            ReadLimit, () => $"{acknowledged.Count} acknowledged records of {Param}, {log.Count} read");
+        return
+        [
+            .. from copy in log.Records
+               where !acknowledged.ContainsKey((copy.Partition, copy.Offset))
+               let original = acknowledged.Values.First(record => record.Record.Value.SequenceEqual(copy.Value))
+               select original with { Record = original.Record with { Partition = copy.Partition, Offset = copy.Offset } },
+        ];
     }
 
     /// <summary>Each record of the flow gave one batch of both modules, and one of guidance, which builds on them, all with all stations.</summary>

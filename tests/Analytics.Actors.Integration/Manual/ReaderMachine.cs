@@ -11,8 +11,6 @@ namespace Analytics.Actors.Integration.Manual;
 [SupportedOSPlatform("linux")]
 internal sealed class ReaderMachine : IDisposable
 {
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(3), RetryLimit = TimeSpan.FromMinutes(1);
-
     private readonly TestFolder home = new();
     private readonly ReservedPort brokerPort = new(), httpPort = new();
     private readonly List<AnalyticsProcess> terminals = [];
@@ -69,10 +67,10 @@ internal sealed class ReaderMachine : IDisposable
             case RunMode.Background:
                 var terminal = Start(command.Script);
                 terminals.Add(terminal);
-                await Wait.UntilAsync(() => IsAsPrinted(output = terminal.Output), RetryLimit, Failure);
+                await Wait.UntilAsync(() => IsAsPrinted(output = terminal.Output), Waiting.Timeout, Failure);
                 break;
             case RunMode.Retry:
-                await Wait.UntilAsync(SucceedsAsync, RetryLimit, Failure);
+                await Wait.UntilAsync(SucceedsAsync, Waiting.Timeout, Failure);
                 break;
             default:
                 if (!await SucceedsAsync()) Assert.Fail(Failure());
@@ -83,7 +81,7 @@ internal sealed class ReaderMachine : IDisposable
         {
             var lastDirectory = home.File("last-directory");
             using var shell = Start($"{command.Script}pwd > '{lastDirectory}'\n");
-            (code, output) = (await shell.ExitAsync(CommandLimit), shell.Output);
+            (code, output) = (await shell.ExitAsync(Waiting.Timeout), shell.Output);
             if (code != 0) return false;
             directory = (await File.ReadAllTextAsync(lastDirectory)).TrimEnd('\n');
             return IsAsPrinted(output);
