@@ -81,6 +81,16 @@ case "$1 $2" in
   *) exec /srv/build/analytics "$@" ;;
 esac
 END
+cat >"$work/build/deploy/broken-postgresql" <<'END'
+#!/bin/sh
+sql() { psql -h 127.0.0.1 -U postgres -Atc "$1" analytics; }
+case "$1 $2" in
+  "node "*) sql "INSERT INTO schema_version (version, name, applied_by) VALUES (99, 'later', 'later') ON CONFLICT DO NOTHING"; echo cannot run; exit 1 ;;
+  "store show") echo "\"schema_version\": $(sql "SELECT max(version) FROM schema_version")" ;;
+  "store backup") exec pg_dump -h 127.0.0.1 -U postgres --format=custom analytics ;;
+  *) exec /srv/build/analytics "$@" ;;
+esac
+END
 # A short fetch wait makes the embedded broker respond sooner.
 sed -i 's/"fetch.wait.max.ms": 500/"fetch.wait.max.ms": 5/' "$work/build/deploy/production.json"
 unshare --mount --pid --net --uts --ipc --cgroup --fork --kill-child bash "$work/boot" "$work/view" "$work/build" >"$work/log" 2>&1 &
@@ -150,4 +160,22 @@ on bash -c 'dropdb -h 127.0.0.1 -U postgres analytics && createdb -h 127.0.0.1 -
 on systemd-run --quiet --unit=exporter psql -h 127.0.0.1 -U postgres -c 'SELECT pg_sleep(600)' analytics
 step "restore into an empty database while another client is connected" 0 "healthy" on "$scripts/manage-service.sh" restore /srv/saved.dump
 step "all shards run after the restore" 0 "16 of 16 running" on analytics cluster status
+
+# A session with the nodes' application name stands for the node of another host, which prevents a restore.
+on systemd-run --quiet --unit=other-node --setenv=PGAPPNAME=analytics psql -h 127.0.0.1 -U postgres -c 'SELECT pg_sleep(600)' analytics
+sql() { on psql -h 127.0.0.1 -U postgres -Atc "$1" analytics; }
+saved=/var/backups/analytics/before-update-schema-$(sql 'SELECT max(version) FROM schema_version')
+on install /srv/build/deploy/broken-postgresql /srv/broken/analytics
+upgrade() { on /srv/build/deploy/scripts/deploy.sh --build /srv/broken --wait 10; }
+is_new() { on cmp /srv/broken/analytics /opt/analytics/analytics; }
+step "the first host of a cluster names the backup if it cannot restore the store" 1 "manage-service.sh rollback $saved" upgrade
+step "the first host keeps the program that can open the migrated store" 0 "" is_new
+step "a rollback without a backup is refused" 1 "The previous version cannot open the store" on "$scripts/manage-service.sh" rollback
+# A later host has the previous program, and finds the store migrated.
+on bash -c 'systemctl stop analytics-node && rm -rf /opt/analytics && mv /opt/analytics.previous /opt/analytics'
+step "a later host explains why it does not roll back" 1 "the previous version cannot open the store (schema 99)" upgrade
+step "the later host keeps the program that can open the migrated store" 0 "" is_new
+sql "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'analytics'" >/dev/null
+step "the backup from before the migration rolls back a stopped cluster" 0 "healthy" on "$scripts/manage-service.sh" rollback "$saved"
+step "all shards run after the rollback" 0 "16 of 16 running" on analytics cluster status
 exit "$failed"

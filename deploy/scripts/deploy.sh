@@ -11,7 +11,8 @@ remote=() is_open=false built="" patience=120
 usage() {
   cat <<END
 Install or upgrade the node as a systemd service. The script builds the program, validates the configuration, starts the node and waits
-until it is healthy. If an upgraded node does not become healthy, the script rolls back the program and the store. Run as root.
+until it is healthy. If an upgraded node does not become healthy, the script rolls back the program and the store. It keeps the new
+program if the previous one cannot open the store. Run as root.
 
 Usage: deploy.sh [--enable-remote] [--remote-host HOST]... [--build FOLDER] [--wait SECONDS]
 
@@ -113,19 +114,13 @@ chown -R root:root "$from"
 chmod -R go+rX "$from"
 as_service config check --pipeline "$configuration/pipeline.json" --config "$configuration/production.json" >&2 ||
   fail "The configuration check failed, so the new version was not installed. Fix the errors above and run deploy.sh again."
-schema() { # prints the store's schema version, or nothing if no store exists yet
-  local said
-  # The second text is the message of earlier releases, which --build can install.
-  said=$(store show --json 2>&1) || [[ $said == *"No store was found"* || $said == *"holds no store"* ]] || fail "$said"
-  sed -n 's/.*"schema_version": \([0-9]*\).*/\1/p' <<<"$said"
-}
 before=$(schema)
 
-previous=$program.previous saved=$backups/before-update
+# The name includes the schema version, so that a second attempt does not overwrite the backup from before the migration.
+saved=$backups/before-update-schema-$before
 is_update=false
 if [ -x "$program/analytics" ]; then
   is_update=true
-  rm -rf "$saved"
   # The new version may migrate the store, and the old version cannot open a migrated store.
   if [ -n "$before" ]; then backup "$saved"; fi
   systemctl stop "$unit"
@@ -136,16 +131,7 @@ fi
 rm -rf "$program"
 mv "$from" "$program"
 from=
-install_files() { # install_files PROGRAM: installs the systemd units and the JSON Schemas of that version
-  local file
-  for file in "$1"/deploy/{node,pipeline}.schema.json; do
-    # A rollback target may be a release without schemas.
-    [ ! -f "$file" ] || install -m 0644 "$file" "$configuration/"
-  done
-  install -m 0644 "$1"/deploy/systemd/* /etc/systemd/system/
-  systemctl daemon-reload
-}
-install_files "$program"
+install_files
 ln -sfn "$program/analytics" /usr/local/bin/analytics
 systemctl enable --quiet "$unit"
 systemctl restart --no-block "$unit"
@@ -161,14 +147,15 @@ say "Rolling back to the previous version..."
 systemctl stop "$unit"
 after=$(schema || true)
 # Restore the store only if it was migrated, because a restore recomputes all results since the backup.
-is_back=false
-if [ -n "$after" ] && [ -f "$saved" ] && [ "$after" != "$before" ]; then
-  if store restore --keep-id <"$saved"; then is_back=true; else say "Cannot restore the store. Its backup is $saved"; fi
+restored=()
+if [ -n "$before" ] && [ -n "$after" ] && [ "$after" != "$before" ]; then restored=("$saved"); fi
+if ! roll_back "${restored[@]}"; then
+  fail "The upgrade failed and was not rolled back, because the previous version cannot open the store${after:+ (schema $after)}.
+The new version stays installed and was started again. Nodes of the previous version that are still running may not survive a restart.
+To continue the upgrade, fix the errors above and run: systemctl restart $unit
+To go back instead, stop the nodes on all hosts and run: $program/deploy/scripts/manage-service.sh rollback ${restored[0]:-BACKUP}
+Run this command on the host that migrated the store. That host has the backup in $backups. The results since the backup are computed again.
+Then run \"manage-service.sh rollback\" on the other upgraded hosts, and start the remaining nodes."
 fi
-rm -rf "$program"
-mv "$previous" "$program"
-if [ -f "$program/deploy/systemd/$unit.service" ]; then install_files "$program"; fi
-if $is_back; then store renew >&2; fi
-systemctl restart --no-block "$unit"
 wait_healthy 120 || { tell_trouble; fail "The upgrade failed, and the previous version is not healthy either."; }
 fail "The upgrade failed. The previous version is running again."

@@ -7,7 +7,7 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/service.sh
 . "$here/service.sh"
 
-orders=(start stop restart reload status logs health backup restore uninstall)
+orders=(start stop restart reload status logs health backup restore rollback uninstall)
 usage() {
   cat <<END
 Usage: manage-service.sh [COMMAND]
@@ -21,6 +21,8 @@ Manage the installed service. Without a command, the script shows a menu.
   backup [FILE]         Write a consistent backup of the store, even while nodes run.
                         [default: a new file in $backups, where the latest 14 are kept]
   restore FILE          Stop this node, restore the store and start the node again. Stop all other nodes first.
+  rollback [FILE]       Return to the version before the last upgrade. If the upgrade migrated the store, stop all other
+                        nodes first, and name the backup from before the migration.
   uninstall             Remove the program. The configuration and the store are kept.
 END
 }
@@ -56,10 +58,20 @@ carry_out() {
       store restore <"$1" >&2
       carry_out start
       ;;
+    rollback)
+      require_root
+      [ $# -le 1 ] || refuse "$2"
+      [ $# -eq 0 ] || [ -f "$1" ] || fail "The backup file $1 was not found."
+      [ -x "$previous/analytics" ] || fail "No previous version was found in $previous. Install the version that you need with deploy.sh."
+      systemctl stop "$unit"
+      roll_back "$@" || fail "The previous version cannot open the store, so the installed version was started again.
+Stop the nodes on all other hosts, and name a backup from before the migration: manage-service.sh rollback $backups/before-update-schema-NUMBER"
+      carry_out start
+      ;;
     uninstall)
       require_root
       systemctl disable --quiet --now "$unit" analytics-backup.timer 2>/dev/null || true
-      rm -rf "/etc/systemd/system/$unit.service" /etc/systemd/system/analytics-backup.* /usr/local/bin/analytics "$program" "$program.previous"
+      rm -rf "/etc/systemd/system/$unit.service" /etc/systemd/system/analytics-backup.* /usr/local/bin/analytics "$program" "$previous"
       systemctl daemon-reload
       say "Uninstalled. Kept: $configuration, $state, $backups and the user analytics."
       ;;

@@ -1,6 +1,7 @@
 # Paths and functions for the installed service, shared by the scripts in this directory. Source this file; do not run it.
 
 program=/opt/analytics
+previous=$program.previous
 configuration=/etc/analytics
 state=/var/lib/analytics
 # Used by the scripts that source this file.
@@ -96,4 +97,42 @@ backup() {
     fail "The backup failed. No file was written."
   }
   mv "$1.part" "$1"
+}
+
+install_files() { # installs the systemd units and the JSON Schemas of the installed program
+  local file
+  # A rollback target may be a release without these files.
+  for file in "$program"/deploy/{node,pipeline}.schema.json; do
+    [ ! -f "$file" ] || install -m 0644 "$file" "$configuration/"
+  done
+  [ ! -d "$program/deploy/systemd" ] || install -m 0644 "$program"/deploy/systemd/* /etc/systemd/system/
+  systemctl daemon-reload
+}
+
+schema() { # prints the store's schema version, or nothing if no store exists yet. Fails if the program cannot open the store.
+  local said
+  # The second text is the message of earlier releases.
+  said=$(store show --json 2>&1) || [[ $said == *"No store was found"* || $said == *"holds no store"* ]] || fail "$said"
+  sed -n 's/.*"schema_version": \([0-9]*\).*/\1/p' <<<"$said"
+}
+
+# roll_back [BACKUP]: restores the backup, reinstalls the previous program and starts it. The node must be stopped.
+# If the previous program cannot open the store, the installed program is started again, and the function fails.
+# Callers test the result, which disables "set -e" in this function.
+roll_back() {
+  local is_restored=false
+  if [ $# -gt 0 ]; then
+    # The installed program would migrate the store again if it renewed the id.
+    if store restore --keep-id <"$1" >&2; then is_restored=true; else say "Cannot restore the store from $1."; fi
+  fi
+  if ! (from=$previous && schema >/dev/null); then
+    if $is_restored; then store renew >&2 || fail "The store was restored from $1, but its id was not renewed. Restore the backup again."; fi
+    systemctl restart --no-block "$unit"
+    return 1
+  fi
+  if $is_restored; then
+    (from=$previous && store renew >&2) || fail "The store was restored from $1, but its id was not renewed. Run: manage-service.sh rollback $1"
+  fi
+  { rm -rf "$program" && mv "$previous" "$program" && install_files; } || fail "Cannot move $previous to $program. Run deploy.sh again."
+  systemctl restart --no-block "$unit"
 }
