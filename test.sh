@@ -38,6 +38,7 @@ python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/d
   || echo "The NumPy tests will be skipped." >&2
 # The model tutorial uses Debian's interpreter, whichever Python is first on the PATH.
 [ "$tier" != full ] || /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
+[ "$tier" != full ] || [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
 
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
 results=$(mktemp -d)

@@ -57,10 +57,12 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
         {
             settings.Host = name;
             var builder = new NpgsqlDataSourceBuilder(settings.ConnectionString);
+            var pooler = new PoolerCheck(settings.ConnectionString, address.ToString());
             builder.UsePhysicalConnectionInitializer(
                 _ => throw new NotSupportedException("Connections must be opened with OpenAsync."),
                 async connection =>
                 {
+                    await pooler.RequireSessionsAsync(connection).ConfigureAwait(false);
                     var session = new PostgreSqlSession(connection, name);
                     await session.RunAsync(setup).ConfigureAwait(false);
                     if (names.Length > 1 && (await session.ReadAsync("SELECT pg_is_in_recovery()", row => row.Boolean(0)).ConfigureAwait(false))[0])
