@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -38,24 +39,9 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
         return Committed(other, partitions);
     }
 
-    /// <summary>
-    /// The first offset whose record is not older than the time; the log's end where all are older. The consumer may have to read, and is assigned
-    /// nothing then.
-    /// </summary>
-    public long ForTime(IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition, long timestampMs)
-    {
-        // Asked before the lookup: what is below this end has been there when the broker looks.
-        var range = Range(consumer, partition);
-        var asked = new TopicPartitionTimestamp(partition.ToClient(), new Timestamp(timestampMs, TimestampType.CreateTime));
-        var answer = consumer.OffsetsForTimes([asked], timeout)[0].Offset;
-        if (!answer.IsSpecial) return answer.Value;
-        if (range.High == range.Low) return range.High;
-
-        // "None" must mean that the log's records are all older. A broker that cannot look up times (an embedded one) says
-        // none as well; its last record gives it away, and its log is small enough to be read through.
-        if (FirstNotOlder(consumer, partition, range.High - 1, range.High, timestampMs) is null) return range.High;
-        return FirstNotOlder(consumer, partition, range.Low, range.High, timestampMs) ?? range.High;
-    }
+    /// <summary>Returns the offset for a time. The lookup reads records, so the consumer must have no assignment.</summary>
+    public TimeOffset ForTime(IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition, long timeMs) =>
+        new TimeLookup(consumer, partition, Range(consumer, partition), timeout).Find(timeMs);
 
     public IConsumer<byte[]?, byte[]?> NewReader(string group)
     {
@@ -63,27 +49,6 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
         // A log may end in markers of transactions, behind which no record comes.
         configuration["enable.partition.eof"] = "true";
         return ClientConversions.NewConsumer(configuration, options.Tokens, logger);
-    }
-
-    /// <summary>Reads [from, to) and gives the first offset whose record is not older than the time.</summary>
-    private long? FirstNotOlder(IConsumer<byte[]?, byte[]?> reader, TopicPartition partition, long from, long to, long timestampMs)
-    {
-        reader.Assign(new PartitionOffset(partition, from).ToClient());
-        try
-        {
-            while (true)
-            {
-                var record = reader.Consume(timeout)
-                    ?? throw new KafkaException(new Error(ErrorCode.Local_TimedOut, $"Timed out while reading {partition} to find an offset by timestamp."));
-                if (record.IsPartitionEOF || record.Offset.Value >= to) return null;
-                if (record.Message.Timestamp.UnixTimestampMs >= timestampMs) return record.Offset.Value;
-                if (record.Offset.Value == to - 1) return null;
-            }
-        }
-        finally
-        {
-            reader.Unassign();
-        }
     }
 }
 
@@ -105,7 +70,10 @@ internal sealed class StartLookup(OffsetLookup lookup, ClientLogger logger)
             case StartKind.Earliest:
                 return lookup.Range(consumer, partition).Low;
             case StartKind.Timestamp:
-                return lookup.ForTime(consumer, partition, start.TimestampMs);
+                var found = lookup.ForTime(consumer, partition, start.TimestampMs);
+                if (!found.IsExact)
+                    logger.Warning($"The timestamps of {partition} are missing or have mixed units. Offset {found.Offset} may precede the requested time.");
+                return found.Offset;
             case StartKind.Group:
                 var group = start.Group ?? throw new ArgumentException("A start position of kind Group requires a group name.", nameof(start));
                 if (!groups.TryGetValue(group, out var taken)) groups[group] = taken = lookup.Committed(group, all);

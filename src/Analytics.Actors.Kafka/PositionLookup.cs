@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -52,7 +53,8 @@ internal sealed class PositionLookup : IDisposable
         logger = new ClientLogger("positions", log);
         this.timeout = timeout ?? DefaultTimeout;
         lookup = new OffsetLookup(options, logger, this.timeout);
-        var configuration = options.ForReader("positions", group);
+        // A broker serves one request per connection at a time, so a fetch that waits at the end of a log would delay the next lookup.
+        var configuration = options.WithShortFetchWait().ForReader("positions", group);
         // The end of a log is an answer here: the record that was looked for is gone.
         configuration["enable.partition.eof"] = "true";
         reader = ClientConversions.NewConsumer(configuration, options.Tokens, logger);
@@ -93,7 +95,15 @@ internal sealed class PositionLookup : IDisposable
 
     /// <summary>The offset of a place that a person names: an end of the log, a time, another group's.</summary>
     public Task<long> FindAsync(TopicPartition partition, StartPosition place) =>
-        QueryAsync($"look up an offset of {partition}", () => new StartLookup(lookup, logger).Find(reader, partition, place, [partition]));
+        QueryOffsetAsync(partition, () => new StartLookup(lookup, logger).Find(reader, partition, place, [partition]));
+
+    /// <summary>Returns the offset for a time, whichever unit the timestamps of the partition have.</summary>
+    public Task<TimeOffset> FindTimeAsync(TopicPartition partition, long timeMs) =>
+        QueryOffsetAsync(partition, () => lookup.ForTime(reader, partition, timeMs));
+
+    /// <inheritdoc cref="Compaction.WarningAsync"/>
+    public async Task<string?> CompactionWarningAsync(string topic, long? ageMs) =>
+        await IsEmbeddedAsync().ConfigureAwait(false) ? null : await Compaction.WarningAsync(admin, topic, ageMs, timeout).ConfigureAwait(false);
 
     /// <summary>
     /// The same where the log's range has just been asked for: its ends need no further question, and a node that is given a
@@ -160,6 +170,12 @@ internal sealed class PositionLookup : IDisposable
     public async Task<IReadOnlyList<string>> MissingAsync(IReadOnlyCollection<string> topics) =>
         topics.Count == 0 || await IsEmbeddedAsync().ConfigureAwait(false) ? [.. topics]
         : [.. (await DescribeAsync(topics).ConfigureAwait(false)).Where(topic => topic.Error.Code == ErrorCode.UnknownTopicOrPart).Select(topic => topic.Name)];
+
+    /// <summary>Whether the brokers are the embedded broker. It has no topic ids, never compacts, and does not respond to most admin requests.</summary>
+    public async Task<bool> IsEmbeddedAsync() =>
+        isEmbedded ??= await QueryAsync(
+            "fetch the cluster metadata", () => MockCluster.IsMock(reader.Handle, timeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut))
+        .ConfigureAwait(false);
 
     /// <summary>Returns whether any broker responds in time. Do not call this method after disposal.</summary>
     /// <param name="topic">An existing topic. A metadata request for a missing topic may auto-create it.</param>
@@ -309,12 +325,6 @@ internal sealed class PositionLookup : IDisposable
         return found;
     }
 
-    // An embedded broker has no ids, and leaves questions by name without an answer until the time for them is over.
-    private async Task<bool> IsEmbeddedAsync() =>
-        isEmbedded ??= await QueryAsync(
-            "fetch the cluster metadata", () => MockCluster.IsMock(reader.Handle, timeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut))
-        .ConfigureAwait(false);
-
     // What is forbidden is noted on the way.
     private async Task<IReadOnlyList<TopicDescription>> DescribeAsync(IReadOnlyCollection<string> topics)
     {
@@ -349,6 +359,19 @@ internal sealed class PositionLookup : IDisposable
         Replicas = ReplicationFactors.Of(topics);
         return topics;
     }
+
+    private Task<T> QueryOffsetAsync<T>(TopicPartition partition, Func<T> query) => QueryAsync($"look up an offset of {partition}", () =>
+    {
+        try
+        {
+            return query();
+        }
+        catch (ConsumeException denied) when (AclErrors.IsDenial(denied.Error.Code))
+        {
+            Denials.Add(partition.ToString(), denied.Error);
+            throw;
+        }
+    });
 
     private async Task<T> QueryAsync<T>(string what, Func<T> question)
     {

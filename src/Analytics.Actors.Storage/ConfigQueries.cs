@@ -31,6 +31,8 @@ internal static class ConfigQueries
         session.Add(
             "INSERT INTO configuration (number, text, applied_by, applied_ms, comment, waves) VALUES ($1, $2, $3, $4, $5, true)",
             current + 1, change.Text, change.By, change.AppliedMs, change.Comment);
+        foreach (var pin in change.Pins)
+            session.Add("INSERT INTO routing_rule (name, rule) VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET rule = excluded.rule", pin.Name, pin.Rule);
         return new ConfigurationOutcome(true, current + 1);
     }
 

@@ -41,7 +41,11 @@ internal sealed record ConfigurationVersion(long Number, string Text, string By,
 /// <summary>A request to store a new configuration version.</summary>
 /// <param name="Expected">The number of the current version; 0 if there is none yet.</param>
 /// <param name="Reroutes">True if the change affects how records are split and routed.</param>
-internal sealed record ConfigurationChange(long Expected, string Text, string By, long AppliedMs, string Comment, bool Reroutes);
+internal sealed record ConfigurationChange(long Expected, string Text, string By, long AppliedMs, string Comment, bool Reroutes)
+{
+    /// <summary>Rules that are stored together with the version. They replace pinned rules of the same name.</summary>
+    public IReadOnlyList<RoutingRule> Pins { get; init; } = [];
+}
 
 /// <summary>The outcome of a configuration change.</summary>
 /// <param name="Current">The number of the current version after the call.</param>

@@ -64,6 +64,13 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
             await waits.AwaitOtherStoresAsync(connections.Lookup, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], initial).ConfigureAwait(false);
             if (!isRestart) connections.Brokers.Start();
+            // This node can become ready before any node consumes.
+            if (!isRestart && !options.Roles.Shard)
+            {
+                await new TopicStarts(parts.Store, connections.Lookup, context.Observer.Warn, parts.Time)
+                    .PinAsync([.. pipeline.SourceTopics.Select(topic => topic.Name)], cancellation).ConfigureAwait(false);
+            }
+
             var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? parts.Kafka.WithShortFetchWait() : parts.Kafka) : null;
             return Start(Assemble(settings, outputs, pool, sources));
         }

@@ -128,10 +128,15 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         WithConfigurations(configurations.List, cancellation);
 
     public ValueTask<ConfigurationOutcome> ApplyConfigurationAsync(ConfigurationChange change, CancellationToken cancellation) =>
-        WithConfigurations(() => configurations.Apply(change, sources.Values, Present.SelectMany(shard => shard.Positions), version =>
+        WithConfigurations(() =>
         {
-            foreach (var shard in shards) shard.Rules = version;
-        }), cancellation);
+            var outcome = configurations.Apply(change, sources.Values, Present.SelectMany(shard => shard.Positions), version =>
+            {
+                foreach (var shard in shards) shard.Rules = version;
+            });
+            foreach (var pin in outcome.Applied ? change.Pins : []) rules[pin.Name] = pin.Rule;
+            return outcome;
+        }, cancellation);
 
     public ValueTask<IReadOnlyList<SourceRules>> ReadRulesAsync(IReadOnlyList<SourcePartition> sources, CancellationToken cancellation) =>
         WithConfigurations(() => configurations.ReadRules(sources), cancellation);

@@ -2,6 +2,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Lookups;
 
 namespace Analytics.Actors.Tests.Kafka;
 
@@ -56,6 +57,22 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
         await Should.ThrowAsync<BrokerUnavailableException>(() => admin.QueryOffsetsAsync(new TopicPartition(partition.Topic, 9)));
 
         Task<long> FindAsync(long timeMs) => lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, timeMs));
+    }
+
+    [Theory]
+    [InlineData("seconds", 3, true)]
+    [InlineData("microseconds", 3, true)]
+    [InlineData("nanoseconds", 3, true)]
+    [InlineData("missing", 0, false)]
+    public async Task Offsets_are_found_by_time_in_every_timestamp_unit(string unit, long offset, bool isExact)
+    {
+        const long StartMs = 1_760_000_000_000;
+        var partition = new TopicPartition(fixture.NewTopic(1), 0);
+        using var producer = new PartitionProducer(fixture.Options);
+        await producer.SendNumbersAsync(partition, 0, 5, number => TimestampUnits.Of(unit, StartMs + 1_000 * number));
+        using var lookup = new PositionLookup(fixture.Options, "group", timeout: Waiting.Timeout);
+
+        (await lookup.FindTimeAsync(partition, StartMs + 2_500)).ShouldBe(new TimeOffset(offset, isExact));
     }
 
     [Fact]

@@ -29,6 +29,18 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
+    public async Task Only_an_applied_version_replaces_pinned_rules()
+    {
+        await Store.PinRulesAsync([new RoutingRule("start A", "old")], default);
+        var change = new ConfigurationChange(0, "text", "somebody", 0, "", Reroutes: false) { Pins = [new("start A", "new"), new("start B", "added")] };
+        await Store.ApplyConfigurationAsync(change, default);
+        await Store.ApplyConfigurationAsync(change with { Pins = [new("start A", "conflicting")] }, default);
+
+        var changed = await Store.PinRulesAsync([new RoutingRule("start A", ""), new RoutingRule("start B", "")], default);
+        changed.Select(rule => rule.Stored).ShouldBe(["new", "added"]);
+    }
+
+    [Fact]
     public async Task New_rules_begin_where_no_shard_has_been_and_nobody_commits_by_older_ones()
     {
         await Apply(0, "1");

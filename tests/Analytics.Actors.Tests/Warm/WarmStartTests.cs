@@ -79,6 +79,32 @@ public sealed class WarmStartTests : IDisposable
         node.Log.Of("WarmingFinished").ShouldNotBeEmpty();
     }
 
+    [Theory]
+    [Trait("Tier", "Full")]
+    [InlineData("seconds", "[2,3,9]")]
+    [InlineData("microseconds", "[2,3,9]")]
+    [InlineData("missing", "[1,2,3,9]")]
+    public async Task History_is_found_with_other_timestamp_units_and_read_with_a_warning_without_timestamps(string unit, string expected)
+    {
+        var pipeline = Pipeline("latest");
+        using var broker = LiveNode.StartBroker(pipeline);
+        using var producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers));
+        foreach (var (value, days) in new[] { (1, 9), (2, 6), (3, 1) })
+        {
+            var timestamp = TimestampUnits.Of(unit, now.AddDays(-days).ToUnixTimeMilliseconds());
+            await producer.SendAsync(new TopicPartition(Meters, 0), Encoding.UTF8.GetBytes(Values(value, "S1")), timestampMs: timestamp);
+        }
+
+        await using var node = NewNode(broker, pipeline);
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        await using var platform = new Platform(broker, pipeline);
+        await platform.SendAsync(Meters, Values(9, "S1"));
+        await platform.ReadAsync("MODULE-OUTPUT-M", 1);
+        inputs.ShouldBe([expected]);
+        node.Log.All.Any(line => line.Contains("are missing or have mixed units", StringComparison.Ordinal)).ShouldBe(unit == "missing");
+    }
+
     [Fact]
     public async Task The_first_of_two_nodes_that_open_a_partition_decides_its_boundary()
     {

@@ -40,6 +40,15 @@ internal static class RecordTimestamp
         _ => timestamp / 1_000_000,
     };
 
+    /// <summary>Converts a time to the unit that <see cref="Read"/> infers for a valid timestamp.</summary>
+    public static long InUnitOf(long timestamp, long timeMs) => timestamp switch
+    {
+        >= SecondsFrom and < SecondsBelow => timeMs / 1_000,
+        <= MaxMs => timeMs,
+        <= MaxMs * 1_000 => timeMs * 1_000,
+        _ => Math.Min(timeMs, long.MaxValue / 1_000_000) * 1_000_000,
+    };
+
     /// <summary>Why nobody can say into which span of event time a part falls.</summary>
     public static readonly Rejection NoTime =
         new(NoneCode, "The record has neither a valid Kafka timestamp nor an event time, so it cannot be assigned to an event-time window.");

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
 using Analytics.Actors.Storage;
@@ -90,7 +91,10 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         if (refused.Count == 0) refused = await versions.PinReadersAsync(pipeline, cancellation).ConfigureAwait(false);
         if (refused.Count > 0) return new AppliedConfiguration(planned with { Plan = planned.Plan! with { Refused = refused } }, null, null, []);
         var nowMs = node.Dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var change = new ConfigurationChange(planned.Current, text, by, nowMs, comment, planned.Plan!.Rerouted.Count > 0);
+        var change = new ConfigurationChange(planned.Current, text, by, nowMs, comment, planned.Plan!.Rerouted.Count > 0)
+        {
+            Pins = await ObserveStartsAsync(from, pipeline).ConfigureAwait(false),
+        };
         var outcome = await store.ApplyConfigurationAsync(change, cancellation).ConfigureAwait(false);
         if (!outcome.Applied) return new AppliedConfiguration(planned, null, outcome.Current, []);
         node.Observer.ConfigurationApplied(outcome.Current, by, comment);
@@ -101,6 +105,14 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         watch.Refresh();
         return new AppliedConfiguration(planned, outcome.Current, null,
             change.Reroutes ? await ReroutedAsync(outcome.Current, cancellation).ConfigureAwait(false) : []);
+    }
+
+    // Nodes open an added topic some time after the command has returned, and must not skip the records that are produced in between.
+    private async Task<IReadOnlyList<RoutingRule>> ObserveStartsAsync(PipelineConfiguration from, PipelineConfiguration to)
+    {
+        var added = to.SourceTopics.Select(topic => topic.Name).Except(from.SourceTopics.Select(topic => topic.Name)).ToList();
+        var starts = new TopicStarts(store, connections.Lookup, node.Observer.Warn, node.Dependencies.Time);
+        return [.. (await starts.ObserveAsync(added).ConfigureAwait(false)).Select(start => start.Value.ToRule(start.Key))];
     }
 
     // From which offsets the version counts, where it can be told.

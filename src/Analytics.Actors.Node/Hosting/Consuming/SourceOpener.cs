@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
@@ -47,6 +48,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private readonly ICheckpointStore store;
     private readonly PositionLookup lookup;
     private readonly WarmStart warmStart;
+    private readonly TopicStarts topicStarts;
     private readonly ConfigurationVersions versions;
     private readonly ShardRouter shards;
     private readonly NodeObserver observer;
@@ -65,6 +67,9 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     // The partitions of keyed topics whose partition count differs from the shard count.
     private IReadOnlyCollection<TopicPartition> misfits = [];
+
+    // The starts of the topics that are missing or have a partition without a position.
+    private Dictionary<string, TopicStart> starts = [];
 
     // Topics that there were not at one of the looks, and whether there are by now.
     private readonly ConcurrentDictionary<string, bool> awaited = [];
@@ -86,6 +91,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         this.store = store;
         this.lookup = lookup;
         warmStart = new WarmStart(lookup, observer, time);
+        topicStarts = new TopicStarts(store, lookup, observer.Warn, time);
         this.versions = versions;
         this.shards = shards;
         this.observer = observer;
@@ -97,7 +103,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         Use(settings, topics);
     }
 
-    /// <summary>All partitions have been looked at once: those that could be opened are read.</summary>
+    /// <summary>True once every partition is either open or has a stored start, from which it is read when it opens.</summary>
     public bool HasOpened => hasOpened;
 
     /// <summary>Topics that there are not; each is read from its first record when it comes.</summary>
@@ -264,12 +270,22 @@ internal sealed class SourceOpener : IAsyncDisposable
             foreach (var partition in wanted.Where(partition => !openings.TryGetValue(partition, out var opened)
                 || opened.Incarnation < rows.GetValueOrDefault(partition)?.Incarnation))
                 unopened.TryAdd(partition, new object());
+            await PinStartsAsync(rows.Values, partitions).ConfigureAwait(false);
             if (!unopened.IsEmpty) await OpenAsync(unopened.ToDictionary(), rows, partitions).ConfigureAwait(false);
         }
         finally
         {
             polling.Release();
         }
+    }
+
+    private async Task PinStartsAsync(IEnumerable<PartitionRow> rows, IReadOnlyDictionary<string, int> partitions)
+    {
+        var positioned = rows.Where(row => row.Next >= 0).CountBy(row => row.Partition.Topic).ToDictionary();
+        var waiting = topics.Values.Where(topic => topic.Start.Kind != StartKind.Earliest).Select(topic => topic.Name)
+            .Where(topic => positioned.GetValueOrDefault(topic) < partitions.GetValueOrDefault(topic, 1)).ToList();
+        var pinned = await topicStarts.PinAsync([.. waiting.Except(starts.Keys)], stopping.Token).ConfigureAwait(false);
+        starts = waiting.ToDictionary(topic => topic, topic => pinned.GetValueOrDefault(topic) ?? starts[topic]);
     }
 
     private static IEnumerable<TopicPartition> Partitions(string topic, int count) =>
@@ -291,7 +307,8 @@ internal sealed class SourceOpener : IAsyncDisposable
             Positions = [.. positions[partition]],
             TopicId = ids[partition.Topic],
             IsGrown = !rows.ContainsKey(partition)
-                && (awaited.ContainsKey(partition.Topic) || partition.Partition >= firstCounts.GetValueOrDefault(partition.Topic, int.MaxValue)),
+                && (awaited.ContainsKey(partition.Topic) || partition.Partition >= firstCounts.GetValueOrDefault(partition.Topic, int.MaxValue)
+                    || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, ids[partition.Topic]) == true),
             Start = topics[partition.Topic].Start,
         });
         // After the positions: no shard can be beyond what the log held then.
@@ -302,7 +319,14 @@ internal sealed class SourceOpener : IAsyncDisposable
         {
             var known = facts[partition] with { Log = log.Log, Found = log.Found };
             var row = known.Row ?? new PartitionRow(partition, counted.GetValueOrDefault(partition.Topic), 0);
-            places.Add(await ResolveAsync(row, known).ConfigureAwait(false));
+            try
+            {
+                places.Add(await ResolveAsync(row, known).ConfigureAwait(false));
+            }
+            catch (BrokerUnavailableException)
+            {
+                // The partition stays unopened and is retried, while the others open.
+            }
         }
 
         var changed = places.Where(place => place.Row != place.Facts.Row).Select(place => place.Row).ToList();
@@ -343,14 +367,17 @@ internal sealed class SourceOpener : IAsyncDisposable
             case IncarnationDecision.Continue(var same):
                 return await KeepAsync(same with { IsSeekRequested = false }, facts).ConfigureAwait(false);
             case IncarnationDecision.First(var at, var incarnation):
-                var first = await lookup.FindAsync(row.Partition, at, facts.Log).ConfigureAwait(false);
+                var start = starts.GetValueOrDefault(row.Partition.Topic);
+                var first = await topicStarts.FirstOffsetAsync(row.Partition, at, start, facts.Log).ConfigureAwait(false);
                 var begun = row with { Incarnation = incarnation, Next = first, TopicId = facts.TopicId, LastTimestampMs = -1, LastChecksum = 0 };
+                // Retention may have removed records while the partition was waiting to be opened.
+                if (first < facts.Log.Low) return await KeepAsync(begun, facts).ConfigureAwait(false);
                 var warmMs = topics.GetValueOrDefault(row.Partition.Topic)?.WarmMs ?? 0;
-                return new ResumePoint(await warmStart.AddHistoryAsync(begun, at, warmMs, facts.Log).ConfigureAwait(false), facts);
+                return new ResumePoint(await warmStart.AddHistoryAsync(begun, at, start?.AtMs, warmMs, facts.Log).ConfigureAwait(false), facts);
             case IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) decided:
-                if (decided.NewerThanMs is { } lastMs)
-                    begin = Math.Min(begin,
-                        await lookup.FindAsync(row.Partition, new StartPosition(StartKind.Timestamp, lastMs + 1), facts.Log).ConfigureAwait(false));
+                if (decided.NewerThanMs is { } last and >= 0
+                    && await lookup.FindTimeAsync(row.Partition, RecordTimestamp.Read(last) + 1).ConfigureAwait(false) is { IsExact: true } newer)
+                    begin = Math.Min(begin, newer.Offset);
                 var restarted = WithGap(row, from, begin, GapMessages.Explain(reason, facts.Log))
                     with { Incarnation = incarnation, Next = begin, TopicId = facts.TopicId };
                 return new ResumePoint(restarted with { LastTimestampMs = -1, LastChecksum = 0, IsSeekRequested = false }, facts, Gap: reason);

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -11,11 +12,15 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <summary>Finds the warm history of a source partition that is read for the first time, and reports it in the log.</summary>
 internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, TimeProvider time)
 {
+    private readonly HashSet<string> checkedForCompaction = [];
+
     /// <summary>Moves the start of a new row back by the topic's <c>warm</c> duration. The original start becomes the end of the history.</summary>
-    public async Task<PartitionRow> AddHistoryAsync(PartitionRow row, StartPosition start, long warmMs, LogRange log)
+    /// <param name="beganMs">When the cluster began to consume the topic, or null for now.</param>
+    public async Task<PartitionRow> AddHistoryAsync(PartitionRow row, StartPosition start, long? beganMs, long warmMs, LogRange log)
     {
         if (warmMs == 0 || start.Kind == StartKind.Earliest || row.Next <= log.Low) return row;
-        var startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var startMs = beganMs ?? nowMs;
         if (start.Kind == StartKind.Timestamp) startMs = Math.Min(startMs, start.TimestampMs);
         if (start.Kind == StartKind.Group)
         {
@@ -23,11 +28,21 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
             var (first, previous) = (await ReadAsync(row.Partition, row.Next).ConfigureAwait(false), default(PartitionLogInfo));
             if (row.Next > first.Log.High) return row;
             if (first.Found is null && row.Next < first.Log.High) previous = await ReadAsync(row.Partition, row.Next - 1).ConfigureAwait(false);
-            if ((first.Found ?? previous?.Found) is { TimestampMs: > 0 } found) startMs = Math.Min(startMs, found.TimestampMs);
+            if ((first.Found ?? previous?.Found) is { TimestampMs: > 0 } found) startMs = Math.Min(startMs, RecordTimestamp.Read(found.TimestampMs));
         }
 
-        var from = new StartPosition(StartKind.Timestamp, Math.Max(0, startMs - warmMs));
-        return row.WithHistory(await lookup.FindAsync(row.Partition, from, log).ConfigureAwait(false));
+        var fromMs = Math.Max(0, startMs - warmMs);
+        var (from, isExact) = await lookup.FindTimeAsync(row.Partition, fromMs).ConfigureAwait(false);
+        if (!isExact && from < row.Next)
+        {
+            observer.Warn($"The timestamps of {row.Partition} are missing or have mixed units. Its warm history starts at offset {from}, "
+                + "and may include records that are older than \"warm\".");
+        }
+
+        if (checkedForCompaction.Add(row.Partition.Topic)
+            && await lookup.CompactionWarningAsync(row.Partition.Topic, nowMs - fromMs).ConfigureAwait(false) is { } warning)
+            observer.Warn($"The warm history may be incomplete. {warning}");
+        return row.WithHistory(from);
     }
 
     /// <summary>Logs the history that remains in an opened partition, and warns if retention has shortened it.</summary>

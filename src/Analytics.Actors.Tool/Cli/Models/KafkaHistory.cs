@@ -48,20 +48,20 @@ internal sealed class KafkaHistory(KafkaTarget target, long nowMs, TextWriter er
         foreach (var topic in leads.Keys.Except(logs.Select(range => range.Partition.Topic)))
             Warn($"Topic {topic} does not exist, or this user is not authorized to see it. The inputs have none of its data.");
 
-        var oldest = OldestTimestamps(logs, cancellation);
-        foreach (var topic in logs.Zip(oldest).Where(pair => pair.First.From > 0).GroupBy(pair => pair.First.Partition.Topic))
-            WarnOfRetention(topic.Key, leads[topic.Key], sinceMs, topic.Max(pair => pair.Second is { } first ? RecordTimestamp.Read(first) : nowMs));
-
-        using var admin = new TopicAdmin(target.Kafka, timeout: target.LookupTimeout);
-        // The embedded broker cannot look up offsets by time, and its logs are short.
-        var hasTimeIndex = !await admin.IsEmbeddedAsync().WaitAsync(cancellation).ConfigureAwait(false);
-        List<OffsetRange> ranges = [];
-        foreach (var (range, first) in logs.Zip(oldest))
+        var trimmed = logs.Where(range => range.From > 0).ToList();
+        foreach (var topic in trimmed.Zip(OldestTimes(trimmed, cancellation)).GroupBy(pair => pair.First.Partition.Topic))
+            WarnOfRetention(topic.Key, leads[topic.Key], sinceMs, topic.Max(pair => pair.Second));
+        foreach (var topic in logs.Select(range => range.Partition.Topic).Distinct())
         {
-            // Brokers compare timestamps as milliseconds, whatever unit the producer has used.
-            var from = hasTimeIndex && first is { } timestamp && RecordTimestamp.IsMilliseconds(timestamp)
-                && sinceMs - leads[range.Partition.Topic].ReadMs is { } startMs and > 0
-                ? await log.OffsetAtAsync(range.Partition, startMs, cancellation).ConfigureAwait(false)
+            var ageMs = nowMs - sinceMs + leads[topic].WindowMs;
+            if (await log.CompactionWarningAsync(topic, ageMs, cancellation).ConfigureAwait(false) is { } warning) Warn(warning);
+        }
+
+        List<OffsetRange> ranges = [];
+        foreach (var range in logs)
+        {
+            var from = sinceMs - leads[range.Partition.Topic].ReadMs is { } startMs and > 0
+                ? await log.OffsetAtAsync(range, startMs, cancellation).ConfigureAwait(false)
                 : range.From;
             if (from < range.End) ranges.Add(range with { From = from });
         }
@@ -75,10 +75,13 @@ internal sealed class KafkaHistory(KafkaTarget target, long nowMs, TextWriter er
         };
     }
 
-    private List<long?> OldestTimestamps(IReadOnlyList<OffsetRange> logs, CancellationToken cancellation)
+    // If a log is empty or its oldest record has no timestamp, retention may have removed records of any age.
+    private List<long> OldestTimes(List<OffsetRange> logs, CancellationToken cancellation)
     {
+        if (logs.Count == 0) return [];
         using var reader = KafkaLog.Reader(target, logs, cancellation, bufferBytes: 0);
-        return [.. Enumerable.Range(0, logs.Count).Select(range => reader.Peek(range)?.Record.TimestampMs)];
+        return [.. Enumerable.Range(0, logs.Count)
+            .Select(range => reader.Peek(range)?.Record.TimestampMs is { } timestamp and >= 0 ? RecordTimestamp.Read(timestamp) : nowMs)];
     }
 
     private void WarnOfRetention(string topic, LeadIn lead, long sinceMs, long keptFromMs)

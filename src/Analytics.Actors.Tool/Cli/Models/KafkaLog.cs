@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tool.Cli.Topics;
 
@@ -8,7 +7,7 @@ namespace Analytics.Actors.Tool.Cli.Models;
 /// <summary>Looks up the offset ranges of topics, and opens readers for them. It leaves no state on the brokers.</summary>
 internal sealed class KafkaLog(KafkaTarget target) : IDisposable
 {
-    private readonly PositionLookup lookup = new(target.Kafka.WithShortFetchWait(), GroupOf(target), timeout: target.LookupTimeout);
+    private readonly PositionLookup lookup = new(target.Kafka, GroupOf(target), timeout: target.LookupTimeout);
 
     public static RangeReader Reader(KafkaTarget target, IReadOnlyList<OffsetRange> ranges, CancellationToken cancellation, int? bufferBytes = null) =>
         new(target.Kafka, GroupOf(target), ranges, cancellation, bufferBytes);
@@ -26,9 +25,16 @@ internal sealed class KafkaLog(KafkaTarget target) : IDisposable
             : throw new BrokerUnavailableException($"The broker for {partition} does not respond."));
     }
 
-    /// <summary>Returns the first offset whose timestamp is not before the time.</summary>
-    public Task<long> OffsetAtAsync(TopicPartition partition, long timeMs, CancellationToken cancellation) =>
-        lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, timeMs)).WaitAsync(cancellation);
+    /// <summary>Returns an offset from which the range includes all records that are not older than the time.</summary>
+    public async Task<long> OffsetAtAsync(OffsetRange range, long timeMs, CancellationToken cancellation) =>
+        // On the embedded broker, a lookup costs as much as reading the whole log.
+        await lookup.IsEmbeddedAsync().WaitAsync(cancellation).ConfigureAwait(false)
+            ? range.From
+            : (await lookup.FindTimeAsync(range.Partition, timeMs).WaitAsync(cancellation).ConfigureAwait(false)).Offset;
+
+    /// <inheritdoc cref="PositionLookup.CompactionWarningAsync"/>
+    public Task<string?> CompactionWarningAsync(string topic, long? ageMs, CancellationToken cancellation) =>
+        lookup.CompactionWarningAsync(topic, ageMs).WaitAsync(cancellation);
 
     public void Dispose() => lookup.Dispose();
 

@@ -59,7 +59,7 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
         using var log = new KafkaLog(target);
         List<OffsetRange> ranges = [];
         foreach (var range in await log.RangesAsync([Topic], cancellation).ConfigureAwait(false))
-            ranges.Add(fromMs <= 0 ? range : range with { From = await log.OffsetAtAsync(range.Partition, fromMs, cancellation).ConfigureAwait(false) });
+            ranges.Add(fromMs <= 0 ? range : range with { From = await log.OffsetAtAsync(range, fromMs, cancellation).ConfigureAwait(false) });
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
         var (progress, read, total) = (ProgressLine.ForStderr(error), 0L, ranges.Sum(range => range.End - range.From));
         var describe = () => string.Create(CultureInfo.InvariantCulture, $"Compared with {read:N0} of {total:N0} records of {Topic}");

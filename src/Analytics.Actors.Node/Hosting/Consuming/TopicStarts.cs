@@ -1,0 +1,100 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Kafka;
+using TopicPartition = Analytics.Actors.Core.TopicPartition;
+
+namespace Analytics.Actors.Node.Hosting.Consuming;
+
+/// <summary>
+/// Records a <see cref="TopicStart"/> before a node becomes ready or a configuration version takes effect, and derives the first offset of each
+/// partition from it. A record that is produced after that moment is consumed even if its partition opens much later, or on another node.
+/// </summary>
+internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup, Action<string> warn, TimeProvider time)
+{
+    /// <summary>Queries the brokers for the current state of the topics. The result marks whatever the brokers do not report as unknown.</summary>
+    public async Task<Dictionary<string, TopicStart>> ObserveAsync(IReadOnlyCollection<string> topics)
+    {
+        var unknown = new TopicStart(time.GetUtcNow().ToUnixTimeMilliseconds(), "", null);
+        var starts = topics.ToDictionary(topic => topic, _ => unknown, StringComparer.Ordinal);
+        if (topics.Count == 0) return starts;
+        try
+        {
+            var counts = await lookup.PartitionCountsAsync().ConfigureAwait(false);
+            foreach (var missing in await lookup.MissingAsync([.. topics.Where(topic => !counts.ContainsKey(topic))]).ConfigureAwait(false))
+                starts[missing] = unknown with { Ends = [] };
+            var existing = topics.Where(counts.ContainsKey).ToList();
+            if (existing.Count == 0) return starts;
+            var ids = await lookup.TopicIdsAsync(existing).ConfigureAwait(false);
+            var logs = await lookup.ReadAsync(existing.SelectMany(Partitions).ToDictionary(partition => partition, _ => (long?)null)).ConfigureAwait(false);
+            foreach (var topic in existing)
+            {
+                var ends = Partitions(topic).Select(partition => logs.GetValueOrDefault(partition)?.Log.High).ToList();
+                starts[topic] = unknown with { TopicId = ids.GetValueOrDefault(topic, ""), Ends = ends };
+            }
+
+            IEnumerable<TopicPartition> Partitions(string topic) => Enumerable.Range(0, counts[topic]).Select(number => new TopicPartition(topic, number));
+        }
+        catch (BrokerUnavailableException)
+        {
+            // The time alone still defines the start, and the health check reports the outage.
+        }
+
+        return starts;
+    }
+
+    /// <summary>Returns the stored starts of the topics. A topic without one gets its current state.</summary>
+    public async Task<Dictionary<string, TopicStart>> PinAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
+    {
+        var starts = await ObserveAsync(topics).ConfigureAwait(false);
+        var unpinned = starts.ToDictionary(start => start.Value.ToRule(start.Key).Name, start => start.Key, StringComparer.Ordinal);
+        // The store pins nothing if one of the rules already has another value.
+        while (unpinned.Count > 0)
+        {
+            var stored = await store.PinRulesAsync([.. unpinned.Values.Select(topic => starts[topic].ToRule(topic))], cancellation).ConfigureAwait(false);
+            if (stored.Count == 0) break;
+            foreach (var rule in stored)
+            {
+                starts[unpinned[rule.Name]] = TopicStart.FromRule(rule.Stored);
+                unpinned.Remove(rule.Name);
+            }
+        }
+
+        return starts;
+    }
+
+    /// <summary>Returns the first offset to consume in a partition that has no position yet.</summary>
+    public async Task<long> FirstOffsetAsync(TopicPartition partition, StartPosition position, TopicStart? start, LogRange log)
+    {
+        if (start is null || position.Kind is not (StartKind.Latest or StartKind.Group))
+            return await lookup.FindAsync(partition, position, log).ConfigureAwait(false);
+        if (position.Kind == StartKind.Latest) return await LatestAsync(partition, start, log).ConfigureAwait(false);
+
+        // The other group may have continued since the start. An offset beyond the log is left to the out-of-range policy.
+        var committed = await lookup.FindAsync(partition, position, log).ConfigureAwait(false);
+        return committed <= log.Low || committed > log.High ? committed : Math.Min(committed, await LatestAsync(partition, start, log).ConfigureAwait(false));
+    }
+
+    private async Task<long> LatestAsync(TopicPartition partition, TopicStart start, LogRange log)
+    {
+        // A log that ends before the recorded offset has been replaced.
+        if (start.EndOf(partition.Partition) is { } end) return end <= log.High ? end : log.Low;
+
+        // Timestamps in seconds are rounded down.
+        var sinceMs = start.AtMs - start.AtMs % 1_000;
+        var (offset, isExact) = await lookup.FindTimeAsync(partition, sinceMs).ConfigureAwait(false);
+        var late = $"Partition {partition} was unavailable when consumption of its topic began at {RecordTimestamp.Format(sinceMs)}.";
+        if (!isExact)
+        {
+            warn($"{late} Its timestamps are missing or have mixed units, so older records may be consumed too, beginning at offset {offset}.");
+        }
+        else if (offset > log.Low)
+        {
+            warn($"{late} The records before offset {offset} have earlier timestamps and are skipped. "
+                + "If some of them were produced later, rewind the partition with \"analytics positions set\".");
+        }
+
+        return offset;
+    }
+}
