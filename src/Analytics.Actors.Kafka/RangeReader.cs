@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using CorePartition = Analytics.Actors.Core.TopicPartition;
 
@@ -104,7 +105,7 @@ internal sealed class RangeReader : IDisposable
             for (var waitedMs = 0; waitedMs < SilenceMax.TotalMilliseconds; waitedMs += pollMs)
             {
                 cancellation.ThrowIfCancellationRequested();
-                if (consumer.Consume(pollMs) is { } result) return result;
+                if (consumer.Poll(TimeSpan.FromMilliseconds(pollMs)) is { } result) return result;
             }
         }
         catch (ConsumeException failed)

@@ -93,14 +93,7 @@ internal sealed class TimeLookup(IConsumer<byte[]?, byte[]?> reader, TopicPartit
         var started = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(started) < timeout)
         {
-            try
-            {
-                if (reader.Consume(timeout) is { } record) return record;
-            }
-            catch (ConsumeException denied) when (denied.Error.Code == ErrorCode.GroupAuthorizationFailed)
-            {
-                // The client looks for its group's coordinator, although it needs no group to read. Offline commands have no ACL for a group.
-            }
+            if (reader.Poll(timeout) is { } record) return record;
         }
 
         throw TimedOut();
