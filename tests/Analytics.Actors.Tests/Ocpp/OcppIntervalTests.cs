@@ -50,6 +50,31 @@ public sealed class OcppIntervalTests
     }
 
     [Fact]
+    public void A_stop_with_more_power_samples_than_a_transaction_keeps_counts_all_intervals()
+    {
+        var data = string.Join(',', Enumerable.Range(1, 60).Select(minute => Element(minute, IntervalWh(125), Watts(7500))));
+
+        new OcppNode().At(60, Start(0, 1, 0), Result(7), Stop(60, 7, 0, $",'transactionData':[{data}]")).Finish().SessionKwh.ShouldBe([7.5]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_empty_interval_at_the_start_does_not_turn_the_last_interval_into_a_series(bool isClockAligned)
+    {
+        List<string> frames = [Start(0, 1, 0), Result(7)];
+        List<string> data = [Element(0, IntervalWh(0, Context("Transaction.Begin")))];
+        if (isClockAligned) data.Add(Element(15, IntervalWh(1500, Clock)));
+        else frames.Add(Meter(15, 1, 7, IntervalWh(1500)));
+        data.Add(Element(29, IntervalWh(1375, Context("Transaction.End"))));
+        frames.Add(Stop(29, 7, 0, $",'transactionData':[{string.Join(',', data)}]"));
+
+        var charger = new OcppNode().At(29, frames).Finish();
+        charger.SessionKwh.ShouldBe([2.875]);
+        charger.Kw("1").ShouldBe([2.875]);
+    }
+
+    [Fact]
     public void Both_series_in_one_meter_value_count_once() => new OcppNode()
         .At(30, Start(0, 1, 0), Result(7), Meter(15, 1, 7, IntervalWh(1000)), Meter(30, 1, 7, IntervalWh(2000, Clock), IntervalWh(1000)), Stop(30, 7, 0))
         .Finish().SessionKwh.ShouldBe([2]);

@@ -36,13 +36,17 @@ internal static class ChargerEnergy
         return true;
     }
 
+    /// <summary>True if a time is too old for a sample of its own. The oldest sample holds the energy of such times.</summary>
+    public static bool IsMerged(TransactionState transaction, long timeMs) =>
+        transaction.Samples.Count >= SamplesMax && timeMs <= transaction.Samples[1].TimeMs;
+
     /// <summary>Finds or adds the sample of a time. Returns null if that time has already been merged into the oldest sample.</summary>
     public static TransactionSample? SampleAt(TransactionState transaction, long timeMs)
     {
+        if (IsMerged(transaction, timeMs)) return null;
         var samples = transaction.Samples;
         var index = samples.Count;
         while (index > 0 && samples[index - 1].TimeMs >= timeMs) index--;
-        if (index <= 1 && samples.Count >= SamplesMax) return null;
         if (index < samples.Count && samples[index].TimeMs == timeMs) return samples[index];
         var added = new TransactionSample { TimeMs = timeMs };
         samples.Insert(index, added);

@@ -63,6 +63,9 @@ internal readonly struct ChargerIntervals(Charger charger)
         var readings = Message.Readings.FindAll(static reading => !(reading.EnergyKwh > 0));
         var aligned = readings.Where(reading => !double.IsNaN(reading.AlignedKwh)).DistinctBy(reading => reading.TimeMs).ToList();
         var periodic = readings.Where(reading => !double.IsNaN(reading.IntervalKwh)).DistinctBy(reading => reading.TimeMs).ToList();
+        // The empty interval of Transaction.Begin does not make a series, and says nothing about what the next interval covers.
+        var startMs = StartMsOf(stopped, stopMs);
+        periodic.RemoveAll(reading => reading.IntervalKwh == 0 && reading.TimeMs < Math.Min(startMs + DelayMaxMs, stopMs));
         if (aligned is [var first, ..] && PrecedesCharging(stopped.Gun, first)) Vote(1);
 
         // One series is enough. A single reading of the other series ends the clock-aligned series.
@@ -150,10 +153,11 @@ internal readonly struct ChargerIntervals(Charger charger)
         var (countedKwh, lastMs) = CountedOf(stopped);
         if (reading.IntervalKwh < AgreementMin * countedKwh) charger.Learn(ChargerTraits.StopsWithLastInterval);
         if (countedKwh == 0 || charger.Has(ChargerTraits.StopsWithLastInterval)) return false;
-        var startMs = ChargerTransactions.BeginOf(charger.Transactions.StartOf(stopped, lastMs) ?? stopped);
-        var expectedKwh = countedKwh * (reading.TimeMs - lastMs) / Math.Max(1, lastMs - startMs);
+        var expectedKwh = countedKwh * (reading.TimeMs - lastMs) / Math.Max(1, lastMs - StartMsOf(stopped, lastMs));
         return reading.IntervalKwh > Math.Min(PowerRiseMax * expectedKwh, expectedKwh + countedKwh / 2);
     }
+
+    private long StartMsOf(TransactionState stopped, long beforeMs) => ChargerTransactions.BeginOf(charger.Transactions.StartOf(stopped, beforeMs) ?? stopped);
 
     // A series from the start of the transaction repeats the energy that was counted, and adds the rest.
     private void Merge(TransactionState stopped, List<(long EndMs, double Kwh)> series, bool beginsAtStart)
@@ -171,12 +175,20 @@ internal readonly struct ChargerIntervals(Charger charger)
             repeatedKwh = 0;
         }
 
+        // Newer power samples can fill the list of samples before the stop reports its oldest intervals.
+        var mergedKwh = 0.0;
         foreach (var (endMs, kwh) in series)
         {
-            var knownKwh = SamplesOf(stopped).Where(sample => sample.TimeMs == endMs).Sum(sample => sample.IntervalKwh);
-            if (kwh >= repeatedKwh) Set(stopped.Gun, stopped, endMs, Math.Round(knownKwh + kwh - repeatedKwh, 9), false);
+            var addedKwh = Math.Round(kwh - repeatedKwh, 9);
             repeatedKwh = Math.Max(0, repeatedKwh - kwh);
+            if (addedKwh < 0) continue;
+            var isMerged = ChargerEnergy.IsMerged(stopped, endMs);
+            if (isMerged) mergedKwh += addedKwh;
+            var knownKwh = isMerged ? 0 : SamplesOf(stopped).Where(sample => sample.TimeMs == endMs).Sum(sample => sample.IntervalKwh);
+            Set(stopped.Gun, stopped, endMs, Math.Round(knownKwh + addedKwh, 9), false);
         }
+
+        if (mergedKwh > 0) stopped.Samples[0].IntervalKwh += mergedKwh;
     }
 
     private (double Kwh, long UntilMs) CountedOf(TransactionState transaction)
