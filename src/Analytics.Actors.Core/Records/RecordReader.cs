@@ -11,7 +11,7 @@ namespace Analytics.Actors.Core.Records;
 /// follows. Parsing stops at input that <see cref="JsonScanner"/> rejects, which needs lenient parsing first.
 /// </summary>
 /// <param name="key">The record key. It provides the station for items when neither the item nor its envelope names one.</param>
-internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record, SplitRecord into, ReadOnlyMemory<byte> key = default)
+internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record, SplitRecord into, ReadOnlyMemory<byte> key, int itemsMax)
 {
     private readonly ReadOnlySpan<byte> json = record.Span;
 
@@ -134,6 +134,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         if (JsonScanner.At(json, at) == ']') return at + 1;
         for (var index = 0; ; index++)
         {
+            if (index == itemsMax) throw new TooManyItemsException(itemsMax);
             ids.Clear();
             var kind = JsonScanner.Kind(JsonScanner.At(json, at));
             var (repeat, isOther) = (default(string), false);

@@ -25,8 +25,10 @@ internal static class RecordSplitter
     /// <param name="into">Receives the result, which replaces its previous content.</param>
     /// <param name="bytesMax">The size limit of a decompressed value, in bytes.</param>
     /// <param name="key">The record key, used if the value names no station.</param>
+    /// <exception cref="TooManyItemsException">A list has more than <paramref name="itemsMax"/> items, including invalid ones.</exception>
     public static void Split(
-        TopicConfiguration topic, ReadOnlyMemory<byte> value, SplitRecord into, int bytesMax = BytesMax, ReadOnlyMemory<byte> key = default)
+        TopicConfiguration topic, ReadOnlyMemory<byte> value, SplitRecord into, int bytesMax = BytesMax, ReadOnlyMemory<byte> key = default,
+        int itemsMax = int.MaxValue)
     {
         var plan = EnvelopePlan.For(topic);
         var content = topic.Unwrap.Count == 0 ? new Unwrapping.Content(value) : Unwrapping.Unwrap(topic.Unwrap, value, bytesMax);
@@ -37,7 +39,7 @@ internal static class RecordSplitter
         }
 
         // A byte order mark is ignored.
-        Split(plan, content.Value.Span.StartsWith("\uFEFF"u8) ? content.Value[3..] : content.Value, key, into);
+        Split(plan, content.Value.Span.StartsWith("\uFEFF"u8) ? content.Value[3..] : content.Value, key, into, itemsMax);
         if (content.Removes) into.ConvertToRemoval();
         else if (into.Rejected is [{ Form: RejectedForm.Record } whole] && into.Events.Count == 0)
             into.Rejected[0] = whole with { Bytes = value, Reason = Unwrapping.Explain(topic, value, bytesMax) ?? whole.Reason };
@@ -56,7 +58,7 @@ internal static class RecordSplitter
         into.Rejected.Add(new RejectedItem(0, reason, value, RejectedForm.Record));
     }
 
-    private static void Split(EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, SplitRecord into)
+    private static void Split(EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, SplitRecord into, int itemsMax)
     {
         if (json.IsEmpty)
         {
@@ -64,15 +66,16 @@ internal static class RecordSplitter
             return;
         }
 
-        var isRead = new RecordReader(plan, json, into, key).TrySplit();
+        var isRead = new RecordReader(plan, json, into, key, itemsMax).TrySplit();
         if (isRead && into.Rejected.TrueForAll(item => item.Reason.Code == "duplicate-key")) return;
-        if (SplitLeniently(plan, json, key, isRead, into) is { } wrong) RejectWhole(plan, json, wrong, into);
+        if (SplitLeniently(plan, json, key, isRead, into, itemsMax) is { } wrong) RejectWhole(plan, json, wrong, into);
         // If lenient parsing finds no station either, report the errors of the original bytes.
-        else if (isRead && into.Events.Count == 0) new RecordReader(plan, json, into, key).TrySplit();
+        else if (isRead && into.Events.Count == 0) new RecordReader(plan, json, into, key, itemsMax).TrySplit();
     }
 
     /// <returns>The reason if the whole record is unreadable; otherwise null.</returns>
-    private static Rejection? SplitLeniently(EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, bool isRead, SplitRecord into)
+    private static Rejection? SplitLeniently(
+        EnvelopePlan plan, ReadOnlyMemory<byte> json, ReadOnlyMemory<byte> key, bool isRead, SplitRecord into, int itemsMax)
     {
         if (!isRead)
         {
@@ -80,13 +83,14 @@ internal static class RecordSplitter
             json = LenientText.FromUtf16(json.Span) ?? json;
         }
 
-        var meant = LenientReader.Read(json, plan.Schema, out var items, out var flaw);
+        var meant = LenientReader.Read(json, plan.Schema, out var items, out var flaw, itemsMax);
         if (meant is { } text && flaw is null)
         {
             var isList = JsonScanner.At(text.Span, JsonScanner.SkipSpace(text.Span, 0)) == '[' && !plan.AllowsList && !plan.IsGlobal
                 && plan.ObjectRank != EnvelopePlan.NoRank;
             if (isRead && text.Equals(json) && !isList) return null;
-            if (!new RecordReader(isList ? plan.AsList : plan, text, into, key).TrySplit()) flaw = StringRepair.InvalidUtf8("A string", text.Span);
+            if (!new RecordReader(isList ? plan.AsList : plan, text, into, key, itemsMax).TrySplit())
+                flaw = StringRepair.InvalidUtf8("A string", text.Span);
             for (var i = 0; i < into.Rejected.Count; i++) into.Rejected[i] = items?.WithOriginal(into.Rejected[i]) ?? into.Rejected[i];
         }
 

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Core.Routing;
 /// <summary>Applies the transforms of a source's readers to one record at a time, within one <see cref="MemoryBudget"/>. Not thread-safe.</summary>
 internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers, int recordBytesMax, MemoryBudget memory)
 {
-    private const int ItemsMax = 250_000;
+    public const int ItemsMax = 250_000;
 
     // The tables that group the items of a result by station.
     private const int ItemBytes = 200;
@@ -65,18 +65,18 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         var (_, document, documentBytes) = parsed!.Value;
         var result = transforms[index]!.Evaluate(document, record.Value.Length + value.Length, resultBytes + documentBytes);
         var isFrame = reader.OcppViews.Count > 0 && result is JArray { First: JValue first } && IsSomething(first);
-        var itemCount = result is JArray list ? list.Count(IsSomething) : IsSomething(result) ? CountItems(reader, result) : 0;
-        if (itemCount == 0) return default;
-        if (itemCount > ItemsMax) throw new TransformException($"the result has more than {ItemsMax} items. Send the data in several smaller records");
+        if (!(result is JArray list ? list.Any(IsSomething) : IsSomething(result))) return default;
 
         var json = JsonTokens.Serialize(result, memory, isFrame ? null : IsSomething);
-        var bytes = 2L * json.Length + (long)ItemBytes * itemCount;
         // The tokens of the result are no longer needed.
         memory.Reset(resultBytes + documentBytes);
-        memory.Spend(bytes);
-        resultBytes += bytes;
+        Keep(2L * json.Length);
+        memory.Require((long)ItemBytes * ItemCountBound(json.Span));
         return new Result(json, isFrame);
     }
+
+    /// <summary>Counts the memory of the items of the last result until the record ends. <see cref="Apply"/> has made room for them.</summary>
+    public void KeepItems(int count) => Keep((long)ItemBytes * count);
 
     private static Rejection TooLong => new("too-large", $"The value exceeds the limit of {Transform.ValueBytesMax} bytes for a transform.");
 
@@ -87,10 +87,15 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     // "condition && item" returns the condition itself if it is false, so every value that JMESPath treats as false selects nothing.
     private static bool IsSomething(JToken token) => token is not (JValue { Value: null or false or "" } or JContainer { Count: 0 });
 
-    // Lenient parsing accepts the field of an envelope in any spelling, so each list in the result may hold the items.
-    private static int CountItems(TopicConfiguration reader, JToken result) =>
-        result is JObject fields && reader.Envelope.Any(form => form.Kind == EnvelopeKind.Member)
-            ? Math.Max(1, fields.PropertyValues().Max(field => (field as JArray)?.Count ?? 0)) : 1;
+    // Lenient parsing also finds items inside strings, so only the split knows their number. Each further item needs a comma, a brace or an escape.
+    private static int ItemCountBound(ReadOnlySpan<byte> json) =>
+        Math.Min(ItemsMax, 1 + json.Count((byte)',') + json.Count((byte)'{') + json.Count((byte)'\\'));
+
+    private void Keep(long bytes)
+    {
+        memory.Spend(bytes);
+        resultBytes += bytes;
+    }
 
     private void ForgetDocument()
     {

@@ -127,14 +127,21 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         }
         catch (TransformException failure)
         {
-            var detail = $"The transform of {NameOf(reader)} failed: {failure.Message}. Expression: {reader.Transform}";
-            RejectRecord(reader, record, new Rejection("transform-failed", detail));
+            RejectTransform(reader, record, failure.Message);
+        }
+        catch (TooManyItemsException)
+        {
+            RejectTransform(reader, record, $"the result has more than {RecordTransforms.ItemsMax} items. Send the data in several smaller records");
         }
     }
 
+    private void RejectTransform(TopicConfiguration reader, in LogRecord record, string cause) => RejectRecord(
+        reader, record, new Rejection("transform-failed", $"The transform of {NameOf(reader)} failed: {cause}. Expression: {reader.Transform}"));
+
     private void SplitValue(TopicConfiguration reader, in LogRecord record, Unwrapping.Content content)
     {
-        RecordSplitter.Split(reader, content.Value, own, recordBytesMax, record.Key ?? default);
+        var itemsMax = reader.Transform is null ? int.MaxValue : RecordTransforms.ItemsMax;
+        RecordSplitter.Split(reader, content.Value, own, recordBytesMax, record.Key ?? default, itemsMax);
         if (content.Removes) own.ConvertToRemoval();
         // If the expression yields no id, a replay must evaluate the corrected expression, so the dead letter holds the record.
         if (own is { Events: [], Rejected: [var first, ..] } && (reader.Transform is not null || first.Form == RejectedForm.Record))
@@ -153,6 +160,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             return;
         }
 
+        if (reader.Transform is not null) transforms.KeepItems(own.Items.Count + own.Rejected.Count);
         AddAll(reader, record.Key ?? default);
     }
 

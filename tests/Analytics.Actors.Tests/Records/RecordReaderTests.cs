@@ -212,7 +212,7 @@ public class RecordReaderTests
     private static bool Agree(TopicConfiguration topic, byte[] record)
     {
         var split = new SplitRecord();
-        if (!new RecordReader(EnvelopePlan.For(topic), record, split).TrySplit()) return false;
+        if (!new RecordReader(EnvelopePlan.For(topic), record, split, default, int.MaxValue).TrySplit()) return false;
         var items = split.Events.SelectMany(part => IndexesOf(split, part).Select(index => (index, part.StationText))).ToHashSet();
         foreach (var item in ReferenceReader.Items(topic, record)) items.ShouldContain(item, Shown(record));
         AgreeOnItem(topic, record, split);

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -111,6 +112,31 @@ public class TransformMemoryTests
         split.Rejected[0].Reason.Detail.ShouldContain(cause);
     }
 
+    [Theory]
+    [InlineData("value", "[", "1,", "1]", "list")]
+    [InlineData("value", "", "{}", "", "list")]
+    [InlineData("to_string([value])[1:-1]", "[", "1,", "1]", "list")]
+    [InlineData("{rows: value}", "[", "1,", "1]", "rows")]
+    public void A_list_inside_a_string_has_the_limit_on_items(string expression, string start, string element, string end, string envelope)
+    {
+        var text = start + string.Concat(Enumerable.Repeat(element, RecordTransforms.ItemsMax + 1)) + end;
+        var split = Split(expression, JsonSerializer.SerializeToUtf8Bytes(text), "S1"u8.ToArray(), envelope: envelope);
+
+        split.Items.ShouldBeEmpty();
+        split.Rejected.ShouldHaveSingleItem().Reason.Code.ShouldBe("transform-failed");
+        split.Rejected[0].Reason.Detail.ShouldContain("more than 250000 items");
+    }
+
+    [Fact]
+    public void The_items_inside_a_string_take_shared_memory()
+    {
+        var held = new RecordedMemory();
+        var value = JsonSerializer.SerializeToUtf8Bytes(ListOf("{}", 20_000));
+
+        Split("value", value, "S1"u8.ToArray(), held).Items.Count.ShouldBe(20_000);
+        held.Amounts.Max().ShouldBeGreaterThan(20_000 * 200);
+    }
+
     [Fact]
     public void A_long_string_is_written_unchanged()
     {
@@ -164,10 +190,11 @@ public class TransformMemoryTests
     private static SplitRecord Split(string expression, string value, ITransformMemory? memory = null) =>
         Split(expression, Encoding.UTF8.GetBytes(value), null, memory);
 
-    private static SplitRecord Split(string expression, byte[] value, byte[]? key, ITransformMemory? memory = null)
+    private static SplitRecord Split(string expression, byte[] value, byte[]? key, ITransformMemory? memory = null, string? envelope = null)
     {
-        var pipeline = PipelineFiles.Valid(
-            $$"""{ "topics": { "A": { "source": "raw", "unwrap": "gzip", "transform": {{JsonSerializer.Serialize(expression)}} } }, "modules": {} }""");
+        var topic = new JsonObject { ["source"] = "raw", ["unwrap"] = "gzip", ["transform"] = expression };
+        if (envelope is not null) topic["envelope"] = envelope;
+        var pipeline = PipelineFiles.Valid($$"""{ "topics": { "A": {{topic.ToJsonString()}} }, "modules": {} }""");
         var split = new SplitRecord();
         var record = new LogRecord(new TopicPartition("raw", 0), 0, 0, value, key is null ? default(ReadOnlyMemory<byte>?) : key);
         new SourceSplitter(pipeline.Sources["raw"], 512 * Megabyte, memory).Split(record, split);

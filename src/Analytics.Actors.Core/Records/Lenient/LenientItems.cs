@@ -12,8 +12,7 @@ internal sealed class LenientItems(int rank, ReadOnlyMemory<byte> source)
     /// <summary>Of the list in the envelope; the lowest one counts.</summary>
     public int Rank => rank;
 
-    /// <summary>There is one already.</summary>
-    public bool Any => places.Count > 0;
+    public int Count => places.Count;
 
     /// <param name="wrong">Why nothing of it can be used; else null.</param>
     public void Add(int start, int end, Rejection? wrong = null)

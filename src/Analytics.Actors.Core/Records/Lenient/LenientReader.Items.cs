@@ -113,6 +113,7 @@ internal ref partial struct LenientReader
     /// <summary>Notes an item; in the place of one that cannot be used something else stands, so that the others can be told apart.</summary>
     private void Add(LenientItems items, int start, int end, int mark, Rejection? wrong)
     {
+        if (items.Count == itemsMax) throw new TooManyItemsException(itemsMax);
         items.Add(start, end, wrong);
         if (wrong is null) return;
         UndoEdits(mark);
@@ -122,7 +123,7 @@ internal ref partial struct LenientReader
     /// <summary>The list ends with what is broken from here on.</summary>
     private void End(LenientItems items, int start, Rejection why)
     {
-        var isFirst = !items.Any;
+        var isFirst = items.Count == 0;
         items.Add(start, json.Length, why);
         edits.Add((start, json.Length, [.. start == json.Length && !isFirst ? ","u8 : [], .. Placeholder, (byte)']']));
         isTruncated = true;

@@ -39,6 +39,7 @@ internal ref partial struct LenientReader
     // The record ends in the middle of its list, so the reader closes the open brackets.
     private bool isTruncated;
     private Recovery recovery;
+    private int itemsMax = int.MaxValue;
     private bool hasTriedRecovery;
     private ReadOnlySpan<byte> usualBeginning;
 
@@ -64,11 +65,13 @@ internal ref partial struct LenientReader
 
     /// <param name="items">The items of the record, where it has a list of them.</param>
     /// <param name="flaw">Why nothing of the record can be used, though it is JSON.</param>
-    public static ReadOnlyMemory<byte>? Read(ReadOnlyMemory<byte> text, ValueSchema due, out LenientItems? items, out Rejection? flaw)
+    /// <exception cref="TooManyItemsException">A list has more than <paramref name="itemsMax"/> items.</exception>
+    public static ReadOnlyMemory<byte>? Read(
+        ReadOnlyMemory<byte> text, ValueSchema due, out LenientItems? items, out Rejection? flaw, int itemsMax = int.MaxValue)
     {
         foreach (var way in Enum.GetValues<Recovery>())
         {
-            var reader = new LenientReader(text) { recovery = way };
+            var reader = new LenientReader(text) { recovery = way, itemsMax = itemsMax };
             if (reader.ReadAll(due) is { } meant)
             {
                 (items, flaw) = (reader.found, reader.flaw);
@@ -286,7 +289,7 @@ internal ref partial struct LenientReader
 
         if (text[0] is (byte)'{' or (byte)'[' or (byte)'"')
         {
-            var inside = new LenientReader(text.ToArray()) { recovery = recovery };
+            var inside = new LenientReader(text.ToArray()) { recovery = recovery, itemsMax = itemsMax };
             var meant = inside.ReadAll(due);
             hasTriedRecovery |= inside.hasTriedRecovery;
             flaw ??= inside.flaw;
