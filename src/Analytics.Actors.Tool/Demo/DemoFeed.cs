@@ -39,8 +39,10 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
     }
 
     /// <summary>Waits until the backlog of produced but unapplied records is below the limit.</summary>
+    /// <exception cref="TimeoutException">The nodes make no progress.</exception>
     public async Task ThrottleAsync(CancellationToken cancellation)
     {
+        StallMonitor? monitor = null;
         while (appliedParts is not null && producedBytes - readBytes > UnreadBytesMax)
         {
             var applied = await appliedParts(cancellation).ConfigureAwait(false);
@@ -51,6 +53,8 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
             }
 
             if (producedBytes - readBytes <= UnreadBytesMax) return;
+            monitor ??= new StallMonitor(TimeProvider.System);
+            monitor.Observe(applied, $"only {applied} of {producedParts} station events were applied");
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }

@@ -86,10 +86,10 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         ledger.SteadyFromMs = DemoFeed.NowMs + DemoReport.SteadyFromSecond * 1_000;
         view.Phase = "running";
         var begun = Stopwatch.StartNew();
-        await ProduceAsync(feed, broker.Shards, begun, cluster, cancellation).ConfigureAwait(false);
+        var stall = await ProduceAsync(feed, broker.Shards, begun, cluster, cancellation).ConfigureAwait(false);
         var seconds = begun.Elapsed.TotalSeconds;
         view.Phase = "draining";
-        var stall = await DrainAsync(cluster, producer, ledger, sources).ConfigureAwait(false);
+        stall ??= await DrainAsync(cluster, producer, ledger, sources).ConfigureAwait(false);
         List<LedgerCheck> further = [new("all pending work finished", stall is null, stall ?? "")];
 
         var marks = await cluster.ChecksumsAsync().ConfigureAwait(false);
@@ -179,7 +179,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         };
     }
 
-    private async Task ProduceAsync(DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
+    /// <summary>Sends the records. Returns null, or describes the work that has stalled.</summary>
+    private async Task<string?> ProduceAsync(DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
     {
         try
         {
@@ -190,6 +191,12 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         {
             // Ctrl-C: what was produced is still checked.
         }
+        catch (TimeoutException stalled)
+        {
+            return stalled.Message;
+        }
+
+        return null;
     }
 
     private async Task SimulateAsync(DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
