@@ -188,6 +188,8 @@ internal sealed class NodeCore
             case SourceOpened opened: sources.Open(opened.Opening, nowMs, effects); break;
             case PositionsSeen seen: progress.Update(seen.Positions, nowMs); break;
             case LogEndsSeen seen:
+                // The clock was set back during the request, so the response would look like the end of an outage.
+                if (seen.AskedMs > nowMs) break;
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs);
                 break;
             case SourceClosed closed: sources.Close(closed.Partition, effects); break;

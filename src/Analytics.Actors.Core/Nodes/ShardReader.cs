@@ -7,17 +7,13 @@ namespace Analytics.Actors.Core.Nodes;
 /// Reads the source partitions for one shard, and divides the shard's capacity among them. A partition whose run does not fit waits for a turn, and its
 /// fetch keeps the run. Topics take turns, and so do the partitions of a topic.
 /// </summary>
-/// <remarks>Invariants: A turn ends after a small share of the capacity, even within a run. A topic with a backlog leaves half of the capacity to the
-/// other topics. Backlogs are measured in work and not in offsets, because one record can trigger thousands of calls.</remarks>
+/// <remarks>Invariants: A turn can end within a run, because one run can trigger more calls than the shard may hold. The unfinished work of one topic
+/// never fills the shard, so a slow or blocked module does not delay the other topics.</remarks>
 internal sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(new ReaderPace(limits))
 {
-    // A topic has a backlog if it has added this share of the capacity since it was last up to date.
-    private const double BacklogWork = 0.25;
+    // A topic may occupy this many times the free capacity. One topic thus gets 80% of the shard, and several busy topics get equal shares.
+    private const double ShareFactor = 4;
 
-    // A topic with a backlog gets turns only below this fullness.
-    private const double BacklogFullness = 0.5;
-
-    private readonly Dictionary<string, TopicQueue> topics = new(StringComparer.Ordinal);
     private readonly HashSet<TopicPartition> waiting = [];
 
     // The topics with waiting partitions, in the order of their next turns.
@@ -35,16 +31,18 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(n
 
     public override bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
     {
-        var topic = QueueOf(run.Partition.Topic);
-        var fullness = shard.Fullness;
+        var queue = Find(run.Partition.Topic);
         var fullnessMax = turn?.Partition == run.Partition ? turn.Value.FullnessMax
-            : topic.Partitions.Count == 0 ? FullnessMaxOf(topic, fullness)
+            : queue is null ? FullnessMaxOf(run.Partition.Topic)
             : 0;
-        var isComplete = shard.Receive(run, fullnessMax, nowMs);
-        topic.Work += Math.Max(0, shard.Fullness - fullness);
-        if (!isComplete) Enqueue(topic, run.Partition);
-        else if (run.Behind == 0 && topic.Partitions.Count == 0) topic.Work = 0;
-        return fullness < fullnessMax;
+        var hasCapacity = shard.Fullness < fullnessMax;
+        if (shard.Receive(run, fullnessMax, nowMs)) return true;
+
+        if (queue is null) order.Add(queue = new TopicQueue(run.Partition.Topic));
+        queue.Partitions.Enqueue(run.Partition);
+        waiting.Add(run.Partition);
+        shard.HasWaitingRuns = true;
+        return hasCapacity;
     }
 
     /// <summary>
@@ -56,13 +54,14 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(n
         turn = null;
         for (var index = 0; index < order.Count; index++)
         {
-            var topic = order[index];
-            var fullnessMax = FullnessMaxOf(topic, shard.Fullness);
+            var queue = order[index];
+            var fullnessMax = FullnessMaxOf(queue.Topic);
             if (fullnessMax == 0) continue;
-            var partition = topic.Partitions.Dequeue();
+            var partition = queue.Partitions.Dequeue();
             waiting.Remove(partition);
             order.RemoveAt(index);
-            if (topic.Partitions.Count > 0) order.Add(topic);
+            if (queue.Partitions.Count > 0) order.Add(queue);
+            shard.HasWaitingRuns = order.Count > 0;
             turn = (partition, fullnessMax);
             return partition;
         }
@@ -71,31 +70,24 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(n
     }
 
     // Returns the fullness at which a turn of the topic would end, or 0 if the topic must wait.
-    private double FullnessMaxOf(TopicQueue topic, double fullness)
+    private double FullnessMaxOf(string topic)
     {
-        var limit = Math.Clamp(fullness + BacklogWork - topic.Work, BacklogFullness, 1);
-        return fullness < limit ? limit + limits.TurnShare : 0;
+        var fullness = shard.Fullness;
+        // What the topic adds also reduces the free capacity.
+        var room = ((ShareFactor * (1 - fullness)) - shard.FullnessOf(topic)) / (ShareFactor + 1);
+        return room > 0 ? fullness + room + limits.TurnShare : 0;
     }
 
-    private TopicQueue QueueOf(string topic)
+    private TopicQueue? Find(string topic)
     {
-        if (!topics.TryGetValue(topic, out var queue)) topics.Add(topic, queue = new TopicQueue());
-        return queue;
+        foreach (var queue in order)
+            if (queue.Topic == topic) return queue;
+        return null;
     }
 
-    private void Enqueue(TopicQueue topic, TopicPartition partition)
-    {
-        if (topic.Partitions.Count == 0) order.Add(topic);
-        topic.Partitions.Enqueue(partition);
-        waiting.Add(partition);
-    }
-
-    private sealed class TopicQueue
+    private sealed record TopicQueue(string Topic)
     {
         /// <summary>The partitions that wait for a turn.</summary>
         public Queue<TopicPartition> Partitions { get; } = new();
-
-        /// <summary>The share of the shard's capacity that the topic's records have taken since the topic was last up to date.</summary>
-        public double Work { get; set; }
     }
 }

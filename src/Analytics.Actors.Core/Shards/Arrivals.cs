@@ -31,10 +31,14 @@ internal sealed class Arrivals(
     public bool Take(RoutedRun run, double fullnessMax, long nowMs)
     {
         if (logs.Begin(run) is not { } log) return true;
+        var from = log.Received;
+        backlog.AttributeCalls(run.Partition.Topic);
         var isComplete = backlog.Fullness < fullnessMax
             && (run.Opening.Reader is null ? TakeEvents(run, log, fullnessMax, nowMs) : TakeRecords(run, log, fullnessMax, nowMs));
-        if (isComplete) logs.End(run, log, nowMs);
-        else log.HasBacklog = true;
+        backlog.AttributeCalls(null);
+        log.HasBacklog = !isComplete || run.Behind > 0;
+        if (isComplete) logs.End(log, run.To, run.Last, nowMs);
+        else if (log.Received > from) logs.End(log, log.Received, run.DigestAt(log.Received - 1), nowMs);
         return isComplete;
     }
 
@@ -59,7 +63,9 @@ internal sealed class Arrivals(
             if (next.Kind == ArrivalKind.KeyedRecord) keyed.Read(next.Record, next.Incarnation, arrival);
             else arrival.ReadAgain(next);
             FindStations();
+            backlog.AttributeCalls(next.Kind == ArrivalKind.ForwardedEvents ? null : next.Record.Partition.Topic);
             Apply(nowMs);
+            backlog.AttributeCalls(null);
             backlog.RemoveOldest();
             foreach (var station in next.Stations) residents.Unpin(station);
         }

@@ -154,11 +154,11 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
             && log.Received >= run.From && log.Received < run.To && MayTake(run.Version) ? log : null;
     }
 
-    /// <summary>All that the run has for the shard has been received.</summary>
-    public void End(RoutedRun run, PartitionCursor log, long nowMs)
+    /// <summary>Records that the shard has received all its records of a run below <paramref name="next"/>.</summary>
+    /// <param name="before">The last record below that offset, if it is known.</param>
+    public void End(PartitionCursor log, long next, RecordDigest? before, long nowMs)
     {
-        log.HasBacklog = run.Behind > 0;
-        SkipTo(log, run.To, run.Last);
+        SkipTo(log, next, before);
         if (Warming.Advance(log.Partition, log.Received)) outputs.Raise(new WarmingFinished(outputs.Shard));
         movedSinceMs ??= moved.Count > 0 ? nowMs : null;
     }

@@ -145,6 +145,9 @@ internal sealed class Shard
     /// <summary>See <see cref="ShardBacklog.Fullness"/>.</summary>
     public double Fullness => backlog.Fullness;
 
+    /// <summary>True if fetched records wait for capacity in this shard. One topic may wait although the shard is not full.</summary>
+    public bool HasWaitingRuns { get; set; }
+
     /// <summary>When the shard's next timer is due, in ms; null if it has none.</summary>
     public long? NextDueMs => Math.Min(SweepDueMs, TimerDueMs);
 
@@ -200,6 +203,9 @@ internal sealed class Shard
 
     // Until crash recovery has scanned all pending calls, do not record a graceful release: the next owner must keep persisting attempts.
     private bool MayRelease => stations.IsScanned || !Calls.IsWriteAhead;
+
+    /// <summary>See <see cref="ShardBacklog.FullnessOf"/>.</summary>
+    public double FullnessOf(string topic) => backlog.FullnessOf(topic);
 
     /// <summary>See <see cref="PartitionCursors.Open"/>.</summary>
     public void Open(SourceOpening opening)

@@ -9,6 +9,7 @@ namespace Analytics.Actors.Core.Shards;
 internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers)
 {
     private readonly Queue<WaitingRecord> waiting = new();
+    private readonly Dictionary<string, TopicLoad> loads = new(StringComparer.Ordinal);
     private long bytes, stationEvents;
     private int forwardedCount;
 
@@ -28,18 +29,25 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     /// The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more. Results that wait
     /// for a batch handler count as outbox bytes. A buffered record counts as one call for each of its stations.
     /// </summary>
-    public double Fullness
+    public double Fullness => Math.Max(CallShare(calls.PendingCount + stationEvents), BufferShare);
+
+    // The highest utilization among the limits that all topics use in the same way.
+    private double BufferShare
     {
         get
         {
-            // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
-            var callCount = calls.IsHolding ? 0 : calls.PendingCount + stationEvents;
             var outboxBytes = outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes);
-            var fullness = Math.Max(callCount / (double)settings.CallsMax, outboxBytes / (double)settings.OutboxBytesMax);
-            if (waiting.Count == 0) return fullness;
-            return Math.Max(fullness, Math.Max(waiting.Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
+            var share = outboxBytes / (double)settings.OutboxBytesMax;
+            if (waiting.Count == 0) return share;
+            return Math.Max(share, Math.Max(waiting.Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
         }
     }
+
+    /// <summary>Returns the part of <see cref="Fullness"/> that is not due to the calls of other topics or of timers.</summary>
+    public double FullnessOf(string topic) => Math.Max(CallShare(LoadOf(topic).Calls), BufferShare);
+
+    /// <summary>Attributes new calls to a source topic, or to none.</summary>
+    public void AttributeCalls(string? topic) => calls.Cause = topic is null ? null : LoadOf(topic);
 
     public void Add(WaitingRecord record)
     {
@@ -60,5 +68,15 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
         bytes += sign * record.Bytes;
         stationEvents += sign * record.Stations.Count;
         if (record.Kind == ArrivalKind.ForwardedEvents) forwardedCount += sign;
+        else LoadOf(record.Record.Partition.Topic).Calls += sign * record.Stations.Count;
+    }
+
+    // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
+    private double CallShare(long count) => calls.IsHolding ? 0 : count / (double)settings.CallsMax;
+
+    private TopicLoad LoadOf(string topic)
+    {
+        if (!loads.TryGetValue(topic, out var load)) loads.Add(topic, load = new TopicLoad());
+        return load;
     }
 }

@@ -18,9 +18,6 @@ internal sealed class ShardMessages(
     // Minimum interval between resend requests, because each request resends everything that is in flight.
     private const long ResendRequestMs = 500;
 
-    // Above the fullness at which a source backlog keeps the shard, so that the backlog cannot starve the messages.
-    private const double ResendFullness = 0.75;
-
     private readonly Outbox outbox = outputs.Outbox;
     private readonly int shard = outputs.Shard.Value;
     private readonly MessageSender sender = new();
@@ -73,8 +70,7 @@ internal sealed class ShardMessages(
         receiver.TakeAcks(heard);
         var asks = !calls.IsClosed
             && (askedMs is not { } before
-                || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.Fullness < ResendFullness
-                    && batches.HasCapacity));
+                || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.Fullness < 1 && batches.HasCapacity));
         if (told.Count + heard.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 

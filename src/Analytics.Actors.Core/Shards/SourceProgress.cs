@@ -10,19 +10,10 @@ namespace Analytics.Actors.Core.Shards;
 /// <param name="takenOverMs">The time of the shard's takeover.</param>
 internal sealed class SourceProgress(ShardSettings settings, ShardId shard, PartitionCursors cursors, ShardBacklog backlog, long takenOverMs) : ISourceProgress
 {
-    // End offsets are requested every two seconds. A longer gap between two responses indicates a broker outage.
-    private const long OutageMs = 4_500;
-
-    // After an outage, producers must reconnect and deliver the records that they buffered. They get as long as the outage lasted, within these bounds.
-    private const long GraceMinMs = SpanWindow.IdleMs;
-    private const long GraceMaxMs = 30_000;
-
     private readonly Dictionary<string, TopicProgress> sources =
-        WatchedTopics(settings.Pipeline).ToDictionary(topic => topic, _ => new TopicProgress(), StringComparer.Ordinal);
+        WatchedTopics(settings.Pipeline).ToDictionary(topic => topic, _ => new TopicProgress(takenOverMs), StringComparer.Ordinal);
 
     private readonly Dictionary<string, string[]> sourcesByTopic = new(StringComparer.Ordinal);
-    private long lastRequestMs = takenOverMs;
-    private long graceEndMs = takenOverMs + GraceMinMs;
 
     /// <summary>Returns the Kafka topics whose end offsets the host must report, because windows that they feed close when a station is idle.</summary>
     public static IEnumerable<string> WatchedTopics(PipelineConfiguration pipeline)
@@ -33,25 +24,20 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
     }
 
     /// <summary>Records the log end offsets that were requested from the brokers at <paramref name="requestedMs"/>.</summary>
+    /// <param name="ends">The end offset of a partition whose broker did not respond is <see cref="long.MaxValue"/>.</param>
     public void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs)
     {
-        var gapMs = requestedMs - lastRequestMs;
-        if (gapMs > OutageMs) graceEndMs = Math.Max(graceEndMs, requestedMs + Math.Clamp(gapMs, GraceMinMs, GraceMaxMs));
-        lastRequestMs = requestedMs;
-
-        foreach (var source in sources.Values) source.BeginResponse(requestedMs);
-        foreach (var (partition, end) in ends)
+        var byTopic = ends.Where(end => end.Value > 0 && (settings.ReaderOf(end.Key) ?? shard) == shard).ToLookup(end => end.Key.Topic);
+        foreach (var (topic, progress) in sources)
         {
-            var isRead = (settings.ReaderOf(partition) ?? shard) == shard;
-            if (isRead && end > 0) sources.GetValueOrDefault(partition.Topic)?.AddEnd(cursors.Of(partition), end);
+            if (byTopic[topic].Any(end => end.Value == long.MaxValue)) continue;
+            progress.Add(requestedMs, byTopic[topic].Select(end => (cursors.Of(end.Key), end.Value)));
         }
     }
 
     public void ClockSetBack(long byMs)
     {
-        lastRequestMs -= byMs;
-        graceEndMs -= byMs;
-        foreach (var source in sources.Values) source.Clear();
+        foreach (var progress in sources.Values) progress.ClockSetBack(byMs);
     }
 
     public long IdleClockMs(string topic, long nowMs)
@@ -61,11 +47,11 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
         var clockMs = nowMs;
         foreach (var source in SourcesOf(topic))
         {
-            if (ReadUntilMs(source, nowMs) is not { } readMs) return long.MinValue;
+            if (ReadUntilMs(source, nowMs) is not { } readMs || readMs < sources[source].GraceEndMs) return long.MinValue;
             clockMs = Math.Min(clockMs, readMs + SpanWindow.IdleMs);
         }
 
-        return clockMs >= graceEndMs ? clockMs : long.MinValue;
+        return clockMs;
     }
 
     private string[] SourcesOf(string topic)
@@ -80,55 +66,5 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
         if (cursors.Warming.Delays(source)) return null;
         if (settings.ReportsLogEnds) return sources[source].ReadUntilMs();
         return backlog.Count > 0 || cursors.HasBacklog(source) ? null : nowMs;
-    }
-
-    // A shard with a steady lag never reaches the newest end offsets, so the oldest ones that it has not reached are kept too.
-    private sealed class TopicProgress
-    {
-        private EndOffsets? oldest, newest;
-        private long? readUntilMs;
-
-        public void BeginResponse(long requestedMs)
-        {
-            ReadUntilMs();
-            oldest ??= newest;
-            newest = new EndOffsets(requestedMs);
-        }
-
-        public void AddEnd(PartitionCursor cursor, long end) => newest!.Unread.Push((cursor, end));
-
-        public long? ReadUntilMs()
-        {
-            if (oldest?.AreReached() == true)
-            {
-                readUntilMs = oldest.RequestedMs;
-                oldest = null;
-            }
-
-            if (newest?.AreReached() == true)
-            {
-                readUntilMs = newest.RequestedMs;
-                oldest = newest = null;
-            }
-
-            return readUntilMs;
-        }
-
-        public void Clear()
-        {
-            oldest = newest = null;
-            readUntilMs = null;
-        }
-    }
-
-    private sealed record EndOffsets(long RequestedMs)
-    {
-        public Stack<(PartitionCursor Cursor, long End)> Unread { get; } = new();
-
-        public bool AreReached()
-        {
-            while (Unread.TryPeek(out var next) && next.Cursor.Next >= next.End) Unread.Pop();
-            return Unread.Count == 0;
-        }
     }
 }

@@ -18,6 +18,9 @@ internal sealed class RoutedRun
     private readonly List<(long Offset, Origin Origin)> outputs = [];
     private readonly List<LogRecord> records = [];
 
+    // The records that were split, for the digest of a position within the run.
+    private readonly List<(long Offset, long TimestampMs, ReadOnlyMemory<byte> Value)> split = [];
+
     // The row numbers grouped by shard, and the start of each shard's group.
     private int[] rows = [];
     private int[] starts = [];
@@ -86,6 +89,16 @@ internal sealed class RoutedRun
         }
     }
 
+    /// <summary>Returns the digest of the record at an offset. Null for a streamed run, which lacks the records' bytes.</summary>
+    public RecordDigest? DigestAt(long offset)
+    {
+        foreach (ref readonly var record in CollectionsMarshal.AsSpan(records))
+            if (record.Offset == offset) return RecordDigest.Of(record.TimestampMs, record.ValueInLog.Span);
+        foreach (ref readonly var record in CollectionsMarshal.AsSpan(split))
+            if (record.Offset == offset) return RecordDigest.Of(record.TimestampMs, record.Value.Span);
+        return null;
+    }
+
     /// <summary>True if the run holds everything that its offset range has for the shard.</summary>
     public bool Covers(ShardId shard) => Shards?.Contains(shard.Value) ?? true;
 
@@ -105,6 +118,7 @@ internal sealed class RoutedRun
         chunks.Clear();
         outputs.Clear();
         records.Clear();
+        split.Clear();
         routed.Clear();
         RunPool.Return(this);
     }
@@ -121,6 +135,7 @@ internal sealed class RoutedRun
         Hold(record);
         Bytes += record.Value.Length;
         Route(rules, record);
+        split.Add((record.Offset, record.TimestampMs, record.ValueInLog));
         EndWith(record);
         RecordCount++;
     }

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Core.Stations;
 /// their idle timeout. With 0, a call that had started counts as interrupted and not as an attempt.</param>
 internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints = 0)
 {
-    private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger)> pending = [];
+    private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger, TopicLoad? Cause)> pending = [];
     private readonly HashSet<CallId> running = [];
 
     // With the place that each keeps taken.
@@ -44,6 +44,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     public long NextTriggerId { get; set; } = 1;
 
     public int PendingCount => pending.Count;
+
+    /// <summary>The load of the topic whose record is being applied. New calls count towards it. Null for timers and messages.</summary>
+    public TopicLoad? Cause { get; set; }
 
     /// <summary>The earliest input capture time of any pending call, in ms; null if no pending call has its input yet.</summary>
     public long? OldestPendingMs => pending.Values.Min(call => call.Owner.InputMsOf(call.Trigger));
@@ -80,9 +83,15 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
     public long NextTrigger() => NextTriggerId++;
 
-    public void Add(Trigger trigger, ICallOwner owner) => pending[trigger.Id] = (owner, trigger);
+    public void Add(Trigger trigger, ICallOwner owner)
+    {
+        if (pending.TryAdd(trigger.Id, (owner, trigger, Cause))) Cause?.Calls += 1;
+    }
 
-    public void Remove(Trigger trigger) => pending.Remove(trigger.Id);
+    public void Remove(Trigger trigger)
+    {
+        if (pending.Remove(trigger.Id, out var removed)) removed.Cause?.Calls -= 1;
+    }
 
     public bool TryFind(long triggerId, out Trigger trigger)
     {
@@ -135,7 +144,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         // Its station was paused or forgotten meanwhile: nobody wants the answer, but the place is free now.
         if (!running.Remove(call)) return releases ? Released(call, nowMs) : null;
         if (!pending.TryGetValue(call.Trigger, out var found)) return null;
-        var (owner, trigger) = found;
+        var (owner, trigger, _) = found;
         if (!releases) stuck[call] = (owner, trigger.Module);
         if (trigger == isolated) isolatedOutcome = IsolatedOutcome.Unsaved;
         owner.CallReturned(trigger, outcome, releases, nowMs);

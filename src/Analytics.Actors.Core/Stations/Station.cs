@@ -343,6 +343,12 @@ internal sealed partial class Station : ICallOwner
 
     internal WindowChange Apply(TopicWindow window, in StationEvent part, long nowMs) => windows.Apply(this, window, part, nowMs);
 
+    /// <summary>See <see cref="ISourceProgress.IdleClockMs"/>. A module's output is not idle while the station has pending calls of that module.</summary>
+    internal long IdleClockMs(string topic, long nowMs) =>
+        Context.Pipeline.Topics[topic].OutputOf is { } producer && calls.Queues.TryGetValue(producer, out var queue) && queue is { Count: > 0, IsStuck: false }
+            ? long.MinValue
+            : Context.Progress.IdleClockMs(topic, nowMs);
+
     internal void Touch(TopicWindow window) => windows.Touch(window);
 
     internal void Begin(ExecutionPlan wave, CapturedTopic[] pinned, long recordMs, long nowMs, EventSpan span) =>

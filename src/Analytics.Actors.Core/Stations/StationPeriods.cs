@@ -34,13 +34,13 @@ internal struct StationPeriods()
     public List<SampleWindow>? TimePassed(Station station, long nowMs)
     {
         if (DueMs > nowMs) return null;
-        var (progress, outputs) = (station.Context.Progress, station.Context.Outputs);
+        var outputs = station.Context.Outputs;
         station.Context.Derived.TimePassed(station, nowMs);
         List<SampleWindow>? closed = null;
         foreach (var window in station.Windows.All)
         {
             if (window is not SampleWindow sampled || sampled.CloseDueMs > nowMs) continue;
-            var idleClockMs = progress.IdleClockMs(window.Topic.Name, nowMs);
+            var idleClockMs = station.IdleClockMs(window.Topic.Name, nowMs);
             if (sampled.CloseDueMs > idleClockMs) continue;
             outputs.Raise(new TimerFired(outputs.Shard, "period", station.Id));
             sampled.CloseIdle(idleClockMs);

@@ -89,7 +89,7 @@ internal struct StationSpans()
     }
 
     private static long IdleClockMs(Station station, SpanModule called, long nowMs) =>
-        called.Topics.Min(topic => station.Context.Progress.IdleClockMs(topic.Topic, nowMs));
+        called.Topics.Min(topic => station.IdleClockMs(topic.Topic, nowMs));
 
     // Returns when event time will pass the window's end plus its allowed lateness in all topics, if no more records arrive.
     private static long CloseTimeMs(Station station, SpanModule called, long endMs)

@@ -45,9 +45,6 @@ internal sealed record CoreNodeOptions
     /// <summary>The maximum number of records of a partition that are read together.</summary>
     public int RunLengthMax { get; init; } = 1;
 
-    /// <summary>Whether a run reports the records that follow it in the log.</summary>
-    public bool ReportsLag { get; init; }
-
     public IReadOnlyDictionary<string, int> PartitionCounts { get; init; } = new Dictionary<string, int>();
     public Func<ShardSettings, ShardSettings> Adjust { get; init; } = settings => settings;
 }
@@ -502,7 +499,7 @@ internal sealed class CoreNode
                         !entry.IsEmpty, entry.TraceParent));
                 }
 
-                reader.Read(reading.Opening, reading.Next, records, next, node.options.ReportsLag ? node.LogOf(partition).Count : next, runs);
+                reader.Read(reading.Opening, reading.Next, records, next, next, runs);
                 reading.Next = next;
                 Tell(new RunArrived(runs.Single(), stream));
                 PumpSource(partition, stream);

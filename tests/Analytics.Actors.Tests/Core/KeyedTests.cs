@@ -195,7 +195,7 @@ public class KeyedTests
         var shard = Start(core, settings, effects, out var sources);
         core.Handle(sources.Read([.. Enumerable.Range(0, 20).Select(offset => Record(offset, SmallPipelines.Values(offset, StationOf(1), StationOf(2))))]),
             0, effects);
-        shard.Fullness.ShouldBeGreaterThanOrEqualTo(0.5);
+        shard.Fullness.ShouldBeGreaterThanOrEqualTo(0.8);
         shard.PositionOf(new TopicPartition("METERS", 0)).ShouldNotBeNull().ShouldBeLessThan(20);
         shard.IsUrgent.ShouldBeTrue();
         shard.Outputs.Outbox.Bytes.ShouldBe(0);

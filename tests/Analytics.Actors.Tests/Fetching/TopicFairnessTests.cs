@@ -20,9 +20,12 @@ public sealed class TopicFairnessTests
         var node = Node(runLength, isKeyed);
         WriteBacklog(node, Meters, partitions: 1);
         node.Run();
-        node.Shard.Calls.PendingCount.ShouldBeInRange(CallsMax / 2, CallsMax * 3 / 4);
-        node.Produce(Params, """[{"stationId":"fresh","capacity":1}]""");
-        node.Calls.ShouldContain(call => call.Module == "other");
+        node.Shard.Calls.PendingCount.ShouldBeInRange(CallsMax * 3 / 4, CallsMax * 9 / 10);
+        node.Shard.HasWaitingRuns.ShouldBeTrue();
+        node.Shard.Positions[new(Meters, 0)].HasDigest.ShouldBeTrue("a re-created topic must be recognized at a position within a run");
+        WriteBacklog(node, Params, partitions: 2);
+        node.Run();
+        node.Calls.Count(call => call.Module == "other").ShouldBe(Records * Stations);
         CompleteUntil(node, () => node.WaitingCalls.Count == 0).ShouldBe(Records * Stations);
     }
 
@@ -32,11 +35,13 @@ public sealed class TopicFairnessTests
     [InlineData(40)]
     public void A_record_that_arrives_at_a_full_shard_gets_the_next_free_capacity(int partitions)
     {
-        var node = Node(Records);
-        for (var record = 0; record < Records; record++) node.Produce(Meters, Values(record, Fleet), record % partitions);
+        var node = Node(runLength: 1);
+        node.Write(Meters, Values(0, [.. Enumerable.Range(0, CallsMax + Stations).Select(number => $"T{number}")]));
+        WriteBacklog(node, Meters, partitions);
+        node.Run();
         node.Shard.IsFull.ShouldBeTrue();
         node.Produce(Params, """[{"stationId":"fresh","capacity":1}]""");
-        CompleteUntil(node, () => node.Calls.Exists(call => call.Module == "other")).ShouldBeInRange(1, 3 * Stations);
+        CompleteUntil(node, () => node.Calls.Exists(call => call.Module == "other")).ShouldBe(Stations + 1);
     }
 
     [Fact]
@@ -72,7 +77,7 @@ public sealed class TopicFairnessTests
             "slow": { "topics": ["METERS"], "coalesce": "every", "batch": "none" },
             "other": { "topics": ["PARAMS"], "coalesce": "every", "batch": "none" }
             """);
-        var options = new CoreNodeOptions { RunLengthMax = runLength, ReportsLag = true, Adjust = settings => settings with { CallsMax = CallsMax } };
+        var options = new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsMax = CallsMax } };
         return new CoreNode(pipeline, options).Hold("slow");
     }
 

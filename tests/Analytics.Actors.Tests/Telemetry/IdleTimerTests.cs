@@ -11,6 +11,7 @@ namespace Analytics.Actors.Tests.Telemetry;
 public sealed class IdleTimerTests
 {
     private const long PollMs = 2_000;
+    private const int LagPolls = 5;
 
     // A timer fires 5 s after the end of its window, and checks the end offsets once per second.
     private const long IdleMs = 5_000, RetryMs = 1_000;
@@ -75,7 +76,7 @@ public sealed class IdleTimerTests
         Poll(node, PeriodEndMs - PollMs);
         node.Advance(outageMs - PollMs);
         var graceEndMs = node.NowMs + PollMs + graceMs;
-        PollUntilClosed(node).ShouldBeInRange(graceEndMs, graceEndMs + RetryMs);
+        PollUntilClosed(node).ShouldBeInRange(graceEndMs, graceEndMs + PollMs + RetryMs);
     }
 
     [Theory]
@@ -83,16 +84,46 @@ public sealed class IdleTimerTests
     [InlineData(true)]
     public void A_steady_lag_delays_a_timer_but_does_not_stop_it(bool isGrid)
     {
-        const int LagPolls = 5;
         var node = Node(FiveMinutes(isGrid));
         node.Produce(Meters, Values(1, "S1"));
-        while (ClosedMs(node) is null && node.NowMs < PeriodEndMs + 60_000)
-        {
-            Poll(node, node.NowMs + PollMs, unread: LagPolls);
-            node.Produce(Meters, "[]");
-        }
+        PollWithLagUntilClosed(node).ShouldBeInRange(PeriodEndMs + IdleMs, PeriodEndMs + IdleMs + (2 * LagPolls * PollMs));
+    }
 
-        ClosedMs(node).ShouldNotBeNull().ShouldBeInRange(PeriodEndMs + IdleMs, PeriodEndMs + IdleMs + (2 * LagPolls * PollMs));
+    [Fact]
+    public void Records_that_arrive_within_the_grace_time_are_read_before_the_window_closes()
+    {
+        var node = Node(FiveMinutes(isGrid: false));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Advance(PeriodEndMs - StartMs + 60_000);
+        node.Restart();
+        Poll(node, node.NowMs + PollMs);
+        Poll(node, node.NowMs + 20_000, unread: 1);
+        node.Produce(Meters, Values(2, "S1"), timestampMs: PeriodEndMs - 1);
+        PollUntilClosed(node);
+        node.Calls.ShouldHaveSingleItem().Input["value"]!.ToJsonString().ShouldBe("[1,2]");
+    }
+
+    [Fact]
+    public void A_window_over_the_output_of_a_module_waits_for_pending_calls_of_that_module()
+    {
+        var node = Node(OverOutput(isGrid: false, isExternal: false));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Hold("first").Produce(Meters, Values(2, "S1"));
+        Poll(node, MinuteEndMs + 20_000);
+        ClosedMs(node).ShouldBeNull();
+        node.Complete("first", "S1", Nothing);
+        PollUntilClosed(node).ShouldBeLessThanOrEqualTo(MinuteEndMs + 20_000 + RetryMs);
+    }
+
+    [Theory]
+    [InlineData(0, long.MaxValue)]
+    [InlineData(3_600_000, 1)]
+    public void One_response_without_an_offset_or_from_before_a_clock_change_does_not_delay_a_timer(long aheadMs, long end)
+    {
+        var node = Node(FiveMinutes(isGrid: false));
+        node.Produce(Meters, Values(1, "S1"));
+        node.Send(new LogEndsSeen(new Dictionary<TopicPartition, long> { [new(Meters, 0)] = end }, node.NowMs + aheadMs));
+        PollWithLagUntilClosed(node).ShouldBeLessThanOrEqualTo(PeriodEndMs + IdleMs + (2 * LagPolls * PollMs));
     }
 
     [Fact]
@@ -137,6 +168,17 @@ public sealed class IdleTimerTests
     private static long PollUntilClosed(CoreNode node)
     {
         for (var limitMs = node.NowMs + 600_000; ClosedMs(node) is null && node.NowMs < limitMs;) Poll(node, node.NowMs + PollMs);
+        return ClosedMs(node).ShouldNotBeNull();
+    }
+
+    private static long PollWithLagUntilClosed(CoreNode node)
+    {
+        while (ClosedMs(node) is null && node.NowMs < PeriodEndMs + 60_000)
+        {
+            Poll(node, node.NowMs + PollMs, unread: LagPolls);
+            node.Produce(Meters, "[]");
+        }
+
         return ClosedMs(node).ShouldNotBeNull();
     }
 

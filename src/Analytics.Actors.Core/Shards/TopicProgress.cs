@@ -1,0 +1,71 @@
+namespace Analytics.Actors.Core.Shards;
+
+/// <summary>Tracks the end offsets that the brokers report for one topic, and the outages between their responses.</summary>
+/// <param name="takenOverMs">The time of the shard's takeover.</param>
+internal sealed class TopicProgress(long takenOverMs)
+{
+    // End offsets are requested every two seconds. A longer gap between two responses indicates a broker outage.
+    private const long OutageMs = 4_500;
+
+    // The grace time is as long as the outage, within these bounds.
+    private const long GraceMinMs = 5_000, GraceMaxMs = 30_000;
+
+    // A shard with a steady lag never reaches the newest end offsets, so the oldest ones that it has not reached are kept too.
+    private EndOffsets? oldest, newest;
+    private long? readUntilMs;
+    private long lastRequestMs = takenOverMs;
+
+    /// <summary>Until this time, producers may still deliver the records that they buffered during the last outage.</summary>
+    public long GraceEndMs { get; private set; } = takenOverMs + GraceMinMs;
+
+    /// <summary>Adds the end offsets that were requested at <paramref name="requestedMs"/>.</summary>
+    public void Add(long requestedMs, IEnumerable<(PartitionCursor Cursor, long End)> ends)
+    {
+        var gapMs = requestedMs - lastRequestMs;
+        if (gapMs > OutageMs) GraceEndMs = Math.Max(GraceEndMs, requestedMs + Math.Clamp(gapMs, GraceMinMs, GraceMaxMs));
+        lastRequestMs = requestedMs;
+
+        DropReached();
+        oldest ??= newest;
+        newest = new EndOffsets(requestedMs, new(ends));
+    }
+
+    /// <summary>Returns the time of the latest end offsets that the shard has reached, or null if there are none.</summary>
+    public long? ReadUntilMs()
+    {
+        DropReached();
+        return readUntilMs;
+    }
+
+    public void ClockSetBack(long byMs)
+    {
+        lastRequestMs -= byMs;
+        GraceEndMs -= byMs;
+        oldest = newest = null;
+        readUntilMs = null;
+    }
+
+    private void DropReached()
+    {
+        if (oldest?.AreReached() == true)
+        {
+            readUntilMs = oldest.RequestedMs;
+            oldest = null;
+        }
+
+        if (newest?.AreReached() == true)
+        {
+            readUntilMs = newest.RequestedMs;
+            oldest = newest = null;
+        }
+    }
+
+    private sealed record EndOffsets(long RequestedMs, Stack<(PartitionCursor Cursor, long End)> Unread)
+    {
+        public bool AreReached()
+        {
+            while (Unread.TryPeek(out var next) && next.Cursor.Next >= next.End) Unread.Pop();
+            return Unread.Count == 0;
+        }
+    }
+}
