@@ -14,7 +14,8 @@ internal sealed record TextLimit(int BytesMax, string Subject, string Advice)
 
     public static TextLimit Value { get; } = new(
         (int)Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / MemoryPerValueByte / Megabyte, 16, ValueMegabytesMax) * Megabyte,
-        "line or JSON value", "Write one record per line, and check that all brackets are closed");
+        "line or JSON value",
+        $"Write one record per line, and check that all brackets are closed. The limit grows with the available memory, up to {ValueMegabytesMax} MB");
 
     public string Size => $"{BytesMax / Megabyte} MB";
 
