@@ -8,9 +8,9 @@ Build the solution and run the tests. The last line is: N passed, N failed, N sk
 
 Usage: test.sh [--quick | --full | --performance]
 
-  (no option)    Run the tests that do not depend on the machine's speed: unit tests, real processes, PostgreSQL and the simulator.
-  --quick        Run only the unit tests that are not in the category Slow.
-  --full         Also run analyzers, linters, packaging, systemd, network namespaces, real Kafka and longer fault tests.
+  (no option)    Run the unit tests, one end-to-end test per feature, and a short simulation.
+  --quick        Run only the unit tests of the default tier.
+  --full         Also run all long tests: fault tests, large property tests, analyzers, linters, packaging, systemd and real Kafka.
   --performance  Run only the tests that assert a time or a rate, one at a time. Use an idle machine.
 END
 }
@@ -68,10 +68,11 @@ side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and p
   cat "$results/background"
 }
 
-run_tests() { # run_tests ID PROJECT: runs the tests that match $filter
-  step "tests-$1" "$1 tests" dotnet test "tests/$2" --filter "$filter" -c Release --no-build --nologo -v quiet \
-    --logger "console;verbosity=minimal" --logger "trx;LogFileName=tests-$1.trx" --results-directory "$results" "${run_settings[@]}"
+test_project() { # test_project ID PROJECT: runs the tests that match $filter, and prints their progress
+  dotnet test "tests/$2/bin/Release/net10.0/$2.dll" --filter "$filter" --logger "console;verbosity=normal" \
+    --logger "trx;LogFileName=tests-$1.trx" --results-directory "$results" "${run_settings[@]}" 2>&1 | python3 -B tests/progress.py "$1 tests"
 }
+run_tests() { step "tests-$1" "$1 tests" test_project "$@"; }
 unit_tests() { run_tests unit Analytics.Actors.Tests; }
 integration_tests() { run_tests integration Analytics.Actors.Integration; }
 
@@ -89,10 +90,11 @@ packaging() {
 simulator_and_python() {
   local simulator=(nice -n 10 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll)
   step python "tests of the shipped Python modules" nice -n 10 python3 -B -m unittest discover -q cluster-config/modules
-  step seeds "simulator: 300 seeds" "${simulator[@]}" --seeds 300
   if [ "$tier" = full ]; then
+    step seeds "simulator: 300 seeds" "${simulator[@]}" --seeds 300
     step bugs "simulator: all planted bugs" "${simulator[@]}" --bugs
   else
+    step seeds "simulator: 30 seeds" "${simulator[@]}" --seeds 30
     step bugs "simulator: five planted bugs" "${simulator[@]}" --bugs 5
   fi
 }
@@ -110,17 +112,21 @@ checks_beside_unit_tests() {
 # Nothing compiles while a test project runs: both projects contain cluster tests, and a compiler would starve their nodes.
 # The analyzers take most of the build time, so only --full runs them.
 run_settings=()
+# Short tests spend much of their time in the optimizing compiler. This raises its threshold to 1,024 calls (the value is hexadecimal).
+optimize_later() { export DOTNET_TC_CallCountThreshold=400; }
 case $tier in
   quick)
-    filter='Tier!=Full&Tier!=Performance&Category!=Slow'
+    filter='Tier!=Full&Tier!=Performance'
     build -p:RunAnalyzers=false
+    optimize_later
     unit_tests
     ;;
   default)
     filter='Tier!=Full&Tier!=Performance'
     build -p:RunAnalyzers=false
-    side_by_side simulator_and_python unit_tests
-    integration_tests
+    optimize_later
+    unit_tests
+    side_by_side simulator_and_python integration_tests
     ;;
   full)
     filter='Tier!=Performance'

@@ -19,16 +19,13 @@ from xml.etree import ElementTree
 
 TRX = {"": "http://microsoft.com/schemas/VisualStudio/TeamTest/2010"}
 
-# A test that takes this long belongs in the category Slow.
-SLOW_SECONDS = 10
-
 # CI keeps only the end of the output, so the summary repeats the start of each failure's message.
 MESSAGE_LINES = 8
 
-FULL = "analyzers, linters, deployment files, packaging, systemd, network namespaces, real Kafka, longer fault tests (./test.sh --full)"
+FULL = "long tests, analyzers, linters, deployment files, packaging, systemd, network namespaces, real Kafka (./test.sh --full)"
 PERFORMANCE = "tests that assert a time or a rate (./test.sh --performance)"
 NOT_RUN = {
-    "quick": ["slow unit tests, integration tests, Python tests, the simulator (./test.sh)", FULL, PERFORMANCE],
+    "quick": ["integration tests, Python tests, the simulator (./test.sh)", FULL, PERFORMANCE],
     "default": [FULL, PERFORMANCE],
     "full": [PERFORMANCE],
     "performance": ["tests that do not assert a time or a rate (./test.sh --full)"],
@@ -129,9 +126,6 @@ def main(results: Path, tier: str, total_seconds: int) -> int:
     print("== summary")
     longest = sorted(summary.test_seconds, reverse=True)
     print_section("Longest tests", [f"{duration(seconds)} {name}" for seconds, name in longest[:15]])
-    if tier == "quick":
-        slow = [name for seconds, name in longest if seconds >= SLOW_SECONDS]
-        print_section(f'Add [Trait("Category", "Slow")] to these tests if they always take {SLOW_SECONDS} s or more', slow)
     steps = [*summary.step_seconds, (total_seconds, "total")]
     print_section("Steps (some run side by side)", [f"{duration(seconds)} {title}" for seconds, title in steps])
     print_section("Failed", summary.failure_lines())

@@ -16,6 +16,7 @@ public class DemoTests
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(180);
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task A_dropped_and_a_doubled_record_are_reported_and_fail_the_run()
     {
         using var folder = new TestFolder();
@@ -26,6 +27,7 @@ public class DemoTests
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task It_holds_whatever_further_modules_a_pipeline_has()
     {
         using var folder = new TestFolder();
@@ -52,6 +54,7 @@ public class DemoTests
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Of_three_nodes_one_is_killed_and_the_others_go_on_without_losing_or_doubling_anything()
     {
         using var folder = new TestFolder();
@@ -69,6 +72,7 @@ public class DemoTests
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task A_demo_that_is_killed_leaves_no_node_behind()
     {
         using var folder = new TestFolder();
@@ -96,6 +100,7 @@ public class DemoTests
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Two_hundred_simulated_stations_lose_and_duplicate_nothing_until_SIGTERM() =>
         DemoReports.CheckSimulatedFleet(await RunUntilAsync(Signal.Terminate, line => Progress(line, "dead letters") >= 20, "--stations", "200", "--rate", "200"));
 
@@ -107,6 +112,7 @@ public class DemoTests
     }
 
     [SharedDataFact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Real_data_are_neither_lost_nor_duplicated()
     {
         using var folder = new TestFolder();

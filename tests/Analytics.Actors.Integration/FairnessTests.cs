@@ -36,6 +36,7 @@ public class FairnessTests(ITestOutputHelper log)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(180);
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task A_fresh_record_overtakes_most_of_a_backlog()
     {
         var pipeline = Pipeline(calls: true);

@@ -17,6 +17,7 @@ public class HangingModuleTests(ITestOutputHelper log)
     [Theory]
     [InlineData(BusyLoop)]
     [InlineData(Sleep)]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Other_modules_return_results_while_a_module_hangs(string hang)
     {
         await using var run = await StartAsync(hang);

@@ -12,6 +12,7 @@ public class NodeStartTests
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(120);
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Brokers_that_nobody_answers_at_are_named()
     {
         using var folder = new TestFolder();
@@ -49,6 +50,7 @@ public class NodeStartTests
     [InlineData("a directory", "")]
     [InlineData("below a file", "file/node.db")]
     [InlineData("no database", "file")]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task A_store_that_cannot_be_written_is_named(string what, string path)
     {
         using var folder = new TestFolder();

@@ -4,6 +4,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration;
 
 /// <summary>Runs <c>demo --ocpp</c> as a process.</summary>
+[Trait(Tier.Trait, Tier.Full)]
 public class OcppDemoTests
 {
     [Fact]

@@ -16,6 +16,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(180);
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Results_of_killed_workers_are_neither_lost_nor_doubled()
     {
         await using var run = await PythonRun.StartAsync(
@@ -63,6 +64,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task Changed_code_is_taken_up_while_the_node_runs_and_only_where_it_loads()
     {
         await using var run =

@@ -41,6 +41,7 @@ public class SampleTests
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task An_application_whose_node_cannot_go_on_ends_as_failed()
     {
         using var folder = new TestFolder();

@@ -33,6 +33,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
         [CrashPoint.ModuleRunning, CrashPoint.CheckpointAfterCommit, CrashPoint.OutboxSent, CrashPoint.HandoverBeforeRelease, CrashPoint.TakeoverAfterReading];
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task A_node_that_dies_at_any_named_point_loses_and_doubles_nothing()
     {
         var rounds = TestOptions.Number("ANALYTICS_CRASHES", 1);
@@ -70,6 +71,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
     [InlineData("checkpoint")]
     [InlineData("checkpoint.after-fence:0")]
     [InlineData("checkpoint.after-fence:1:2")]
+    [Trait(Tier.Trait, Tier.Full)]
     public async Task A_point_that_there_is_not_is_refused_with_the_names(string value)
     {
         using var folder = new TestFolder();

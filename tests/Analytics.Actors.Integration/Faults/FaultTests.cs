@@ -12,6 +12,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// must match the input. The default tier injects three faults, and a thorough run injects one fault of each kind. ANALYTICS_FAULTS sets the
 /// number of faults, ANALYTICS_SEED their order, and ANALYTICS_FREEZES the number of frozen owners.
 /// </summary>
+[Trait(Tier.Trait, Tier.Full)]
 public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);

@@ -11,6 +11,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// The cluster grows from one node to three, or to six in a thorough run, and shrinks again. ANALYTICS_REBALANCES sets the number of such
 /// rounds, and ANALYTICS_SEED selects the moments at which nodes join and leave.
 /// </summary>
+[Trait(Tier.Trait, Tier.Full)]
 public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
     private const int NodesMax = 6;

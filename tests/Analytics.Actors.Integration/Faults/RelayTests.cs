@@ -14,6 +14,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// Runs three node processes on PostgreSQL that relay their source partitions to each other. Each partition must have one fetching node, and every
 /// record must count once when that node is killed or frozen.
 /// </summary>
+[Trait(Tier.Trait, Tier.Full)]
 public sealed partial class RelayTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>, IDisposable
 {
     private const string Streamed = "data_analysis_relay_streamed_partitions", Fallbacks = "data_analysis_relay_fallbacks_total";

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Lookups;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests;
 using Analytics.Actors.Tool.Cli.Models;
 using Analytics.Actors.Tool.Cli.Topics;

@@ -11,11 +11,7 @@ public class ManualCommandTests
 {
     [Theory]
     [InlineData("README.md")]
-    [InlineData("docs/quickstart.md")]
-    [InlineData("docs/tutorial.md")]
     [InlineData("docs/ocpp-tutorial.md")]
-    [InlineData("docs/raw-telemetry.md")]
-    [InlineData("docs/recipes.md")]
     public async Task The_commands_of_a_page_run_as_printed(string page)
     {
         var steps = ManualPage.Parse(ManualPage.Read(page));
@@ -24,9 +20,14 @@ public class ManualCommandTests
         await machine.FollowAsync(steps);
     }
 
-    /// <summary>Needs the Debian package python3-sklearn, which <c>test.sh --full</c> installs.</summary>
-    [Fact, Trait("Tier", "Full")]
-    public Task The_model_tutorial_runs_as_printed() => The_commands_of_a_page_run_as_printed("docs/model-tutorial.md");
+    /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --full</c> installs.</summary>
+    [Theory, Trait("Tier", "Full")]
+    [InlineData("docs/quickstart.md")]
+    [InlineData("docs/tutorial.md")]
+    [InlineData("docs/raw-telemetry.md")]
+    [InlineData("docs/recipes.md")]
+    [InlineData("docs/model-tutorial.md")]
+    public Task The_commands_of_a_long_page_run_as_printed(string page) => The_commands_of_a_page_run_as_printed(page);
 
     [Theory]
     [InlineData("```sh\necho 1\n```\n```text\n2\n```")]

@@ -7,7 +7,7 @@ internal static class Tier
 {
     public const string Trait = "Tier";
 
-    /// <summary>The test needs packaging, systemd, network namespaces or a real Kafka.</summary>
+    /// <summary>The test is long, or it needs packaging, systemd, network namespaces or a real Kafka.</summary>
     public const string Full = "Full";
 
     /// <summary>The test asserts a time, a rate or a memory size. test.sh runs these tests one at a time.</summary>

@@ -5,6 +5,7 @@ namespace Analytics.Actors.Tests.Bench;
 
 /// <summary>Runs the benchmarks that need no Kafka at a small scale. Each benchmark fails by itself if a record was not applied.</summary>
 [Collection(IsolatedTests.Name)]
+[Trait("Tier", "Full")]
 public sealed class InProcessScenarioTests
 {
     public static TheoryData<string, int> Scenarios => new()

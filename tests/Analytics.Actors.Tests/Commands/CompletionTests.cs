@@ -38,6 +38,7 @@ public class CompletionTests
     [InlineData("analytics cluster ", "down leave show status tail")]
     [InlineData("analytics stations --st", "--stale")]
     [InlineData("analytics results load", "load_prediction")]
+    [Trait("Tier", "Full")]
     public async Task Fish_offers_the_next_word(string line, string words)
     {
         var offered = await RunAsync("fish", "--no-config", "-c",
@@ -49,6 +50,7 @@ public class CompletionTests
     [InlineData("analytics clus", "analytics cluster ")]
     [InlineData("analytics stations --st", "analytics stations --stale ")]
     [InlineData("analytics dead-letters list --state re", "analytics dead-letters list --state replayed ")]
+    [Trait("Tier", "Full")]
     public async Task Zsh_completes_the_next_word(string line, string whole)
     {
         // It completes in a terminal only: one is made, and the line is told after the key for it.

@@ -9,7 +9,6 @@ using Analytics.Actors.Tests.Pipeline;
 namespace Analytics.Actors.Tests.CommandLines;
 
 /// <summary>Tests headers, transforms, shared sources, lookups and sampled grids on a running node, through the commands that operators use.</summary>
-[Trait("Category", "Slow")]
 public sealed class DerivedTopicNodeTests : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("derived-");
@@ -62,6 +61,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
     [Theory]
     [InlineData("false")]
     [InlineData("true")]
+    [Trait("Tier", "Full")]
     public async Task Headers_are_read_from_the_first_record_after_an_applied_change(string keyed)
     {
         var plain = Single($"\"keyed\": {keyed}");
@@ -78,6 +78,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_changed_lookup_file_is_applied_and_a_first_period_is_explained_also_from_the_store()
     {
         const string Text = """

@@ -13,6 +13,7 @@ public sealed class MemberCommandTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_node_leaves_in_order_and_another_is_declared_down()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());

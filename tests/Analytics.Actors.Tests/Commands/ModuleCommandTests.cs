@@ -8,7 +8,6 @@ using Analytics.Actors.Tool.Cli.Authoring;
 namespace Analytics.Actors.Tests.CommandLines;
 
 /// <summary>Tests the module commands as module authors use them, from creating a module to its first result.</summary>
-[Trait("Category", "Slow")]
 public sealed class ModuleCommandTests : IDisposable
 {
     private const string Record =
@@ -48,6 +47,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_module_that_raises_is_shown_with_its_line_and_its_traceback()
     {
         await CommandRun.RunAsync("modules", "new", "bad", "--pipeline", pipeline);
@@ -70,6 +70,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task It_runs_alone_by_the_Python_that_the_node_is_told_within_its_time()
     {
         await CommandRun.RunAsync("modules", "new", "mine", "--pipeline", pipeline);
@@ -94,6 +95,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Watched_it_is_called_again_when_a_file_is_saved_whatever_was_wrong()
     {
         await CommandRun.RunAsync("modules", "new", "mine", "--pipeline", pipeline);
@@ -116,6 +118,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_module_that_builds_on_another_gets_its_result_and_the_station_that_is_asked_for()
     {
         await File.WriteAllTextAsync(pipeline, """
@@ -161,6 +164,7 @@ public sealed class ModuleCommandTests : IDisposable
     [Theory]
     [InlineData("{ \"topics\": { \"T\": {} }, \"modules\": {} }")]
     [InlineData("{\n  \"topics\": { \"T\": {} },\n  \"modules\": { // mine\n    \"a\": { \"topics\": [\"T\"] },\n  },\n}\n")]
+    [Trait("Tier", "Full")]
     public async Task An_entry_fits_into_any_pipeline(string text)
     {
         await File.WriteAllTextAsync(pipeline, text);

@@ -7,7 +7,6 @@ using Analytics.Actors.Tests.Pipeline;
 namespace Analytics.Actors.Tests.CommandLines;
 
 /// <summary>Tests private states as users see them: on a running node, in <c>station</c> and <c>modules try</c>, and in a pipeline test.</summary>
-[Trait("Category", "Slow")]
 public sealed class ModuleStateCommandTests : IDisposable
 {
     private const string PipelineText = """

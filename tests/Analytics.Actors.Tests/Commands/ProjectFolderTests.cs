@@ -36,6 +36,7 @@ public sealed class ProjectFolderTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_single_pipeline_is_enough_for_modules_and_nodes()
     {
         var pipeline = Path.Combine(folder, "pipeline.json");

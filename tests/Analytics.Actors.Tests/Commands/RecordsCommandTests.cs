@@ -89,6 +89,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_station_and_a_time_choose_among_them()
     {
         using (var producer = new PartitionProducer(fixture.Options))

@@ -63,6 +63,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Files_in_other_encodings_arrive_in_utf_8()
     {
         var topic = fixture.NewTopic(1);
@@ -110,6 +111,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task What_cannot_be_sent_is_named_and_the_rest_is_sent()
     {
         var topic = fixture.NewTopic(2);
@@ -143,6 +145,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Uploads_of_every_format_are_read_the_newest_first()
     {
         var run = await RunAsync("results", "peak_power");
@@ -184,6 +187,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Results_are_selected_by_time_and_recomputed_results_are_kept_apart()
     {
         static string Upload(string topic, int hour, string extra) => $$"""

@@ -13,7 +13,6 @@ using Analytics.Actors.Tests.Pipeline;
 namespace Analytics.Actors.Tests.CommandLines;
 
 /// <summary>Tests the commands that pause, resume and forget stations on running nodes, including stations that are not in memory.</summary>
-[Trait("Category", "Slow")]
 public sealed class StationCommandTests : IDisposable
 {
     private const string Station = "Süd/2 \"x\"";
@@ -71,6 +70,7 @@ public sealed class StationCommandTests : IDisposable
 
     /// <summary>Earlier releases took what pads an id for a part of it.</summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_station_that_was_stored_with_blanks_behind_its_id_can_be_forgotten()
     {
         const string Padded = "CP1  ";
@@ -105,6 +105,7 @@ public sealed class StationCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Stations_that_are_not_in_memory_are_listed_too_and_the_ones_that_waited_longest_found()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(topicOptions: "\"start\": \"earliest\""));

@@ -157,6 +157,7 @@ public class DeadLetterTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Letters_of_a_station_are_replayed_in_order_and_once_wherever_the_process_ends()
     {
         CoreNode Execute(params int[] crashes)

@@ -230,6 +230,7 @@ public class InputTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Every_topic_expires_by_its_own_ttl()
     {
         var node = new CoreNode(Build(

@@ -125,6 +125,7 @@ public class KeyedTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_crash_after_any_step_changes_nothing()
     {
         var whole = NewNode();

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Tests.CoreRules;
 /// Checks that the fast path for runs of plain records gives the same state and outcomes as the general path. The scenarios include evicted, paused
 /// and forgotten stations, expiring windows, modules with several topics, and restarts with a changed pipeline.
 /// </summary>
-[Trait("Category", "Slow")]
+[Trait("Tier", "Full")]
 public class PlainRunTests
 {
     private const int Shards = 2;

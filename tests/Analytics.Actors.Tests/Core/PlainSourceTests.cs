@@ -13,7 +13,6 @@ namespace Analytics.Actors.Tests.CoreRules;
 /// Checks the fast path for plain records of a keyed source. A record without a key never takes that path, so the same records must give the same
 /// result with and without keys.
 /// </summary>
-[Trait("Category", "Slow")]
 public class PlainSourceTests
 {
     private const int Shards = 2, ValueMax = 300;
@@ -32,6 +31,7 @@ public class PlainSourceTests
     internal static readonly string[] Stations = ["S1", "S2", "17", "Ä-3", "S\"5"];
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Records_come_to_the_same_by_the_short_way_as_by_the_general_one() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);

@@ -17,7 +17,6 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 namespace Analytics.Actors.Tests.CoreRules;
 
 /// <summary>Checks on every store that pending calls, open batches, retained state and counters survive a change of the shard count.</summary>
-[Trait("Category", "Slow")]
 public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     private const int Records = 30;
@@ -35,6 +34,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     [InlineData("memory", 15)]
     [InlineData("sqlite", 5)]
     [InlineData("postgresql", 2)]
+    [Trait("Tier", "Full")]
     public void Up_and_down_and_up_again_nothing_is_lost_and_nothing_comes_twice(string kind, int seeds)
     {
         for (var seed = 1; seed <= seeds; seed++)
@@ -137,6 +137,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     [Theory]
     [InlineData("sqlite")]
     [InlineData("postgresql")]
+    [Trait("Tier", "Full")]
     public async Task Nobody_may_use_the_store_meanwhile_and_who_knew_another_number_takes_no_shard(string kind)
     {
         using var file = new DatabaseFile();

@@ -104,6 +104,7 @@ public class SpanTests
 
     /// <summary>Whatever order entries come in within the lateness, and wherever the process ends: every span once, and exactly.</summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public void Spans_survive_crashes_at_any_moment()
     {
         for (var seed = 0; seed < 60; seed++)
@@ -234,6 +235,7 @@ public class SpanTests
     /// that of its time, or a dead letter.
     /// </summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public void No_entry_is_lost_or_in_two_windows()
     {
         for (var seed = 0; seed < 60; seed++)

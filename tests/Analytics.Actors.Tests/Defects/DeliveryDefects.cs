@@ -102,6 +102,7 @@ public class DeliveryDefects
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Defect03_what_comes_once_a_month_is_still_there_after_a_restart()
     {
         using var file = new DatabaseFile();

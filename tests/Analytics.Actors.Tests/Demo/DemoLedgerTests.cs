@@ -234,6 +234,7 @@ public class DemoLedgerTests
 
     [Theory]
     [MemberData(nameof(WrongUploads))]
+    [Trait("Tier", "Full")]
     public void A_wrong_upload_is_found(string wrong, string fault)
     {
         var run = FlawlessRun.OfFleet();

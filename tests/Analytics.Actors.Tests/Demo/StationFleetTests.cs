@@ -150,6 +150,7 @@ public class StationFleetTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Orders_have_fourteen_members_and_a_session_only_goes_forward()
     {
         var orders = Run(new FleetOptions { StartMs = StartMs, Stations = 12, RecordsPerSecond = 20, LateEvery = 0 }, 40 * 60_000)
@@ -321,6 +322,7 @@ public class StationFleetTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Five_thousand_records_a_second_cost_a_small_part_of_a_core()
     {
         // The best of a few runs: in the first ones code is still compiled.

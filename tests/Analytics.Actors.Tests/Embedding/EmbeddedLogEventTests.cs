@@ -10,7 +10,6 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace Analytics.Actors.Tests.Embedding;
 
 /// <summary>The logger of an application receives the event name with every entry of an embedded node.</summary>
-[Trait("Category", "Slow")]
 public sealed class EmbeddedLogEventTests : IDisposable
 {
     private readonly string folder = Directory.CreateTempSubdirectory("analytics-log-events-").FullName;

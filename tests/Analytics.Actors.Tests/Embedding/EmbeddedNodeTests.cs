@@ -15,7 +15,6 @@ namespace Analytics.Actors.Tests.Embedding;
 /// <summary>
 /// Tests a node embedded in an application. The node shares the host's lifetime and logging, and notifies the application when it cannot continue.
 /// </summary>
-[Trait("Category", "Slow")]
 public sealed class EmbeddedNodeTests : IDisposable
 {
     private const string Pipeline = """{ "topics": { "METERS": { "envelope": "list" } }, "modules": { "known": { "topics": ["METERS"] } } }""";
@@ -79,6 +78,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task An_application_changes_its_number_of_shards_with_its_own_modules()
     {
         using var broker = StartBroker();

@@ -4,6 +4,7 @@ using Analytics.Actors.Tool.Cli.Evaluation;
 namespace Analytics.Actors.Tests.Evaluation;
 
 /// <summary>Compares the scores of a backtest with a brute-force computation that keeps the whole history and shares no code with the product.</summary>
+[Trait("Tier", "Full")]
 public class BacktestProperties
 {
     [Theory]

@@ -73,6 +73,7 @@ public sealed class ExportCommandTests : IDisposable
     [Theory]
     [InlineData("timed")]
     [InlineData("strict")]
+    [Trait("Tier", "Full")]
     public async Task The_inputs_equal_those_of_trace_when_data_expires_between_records(string module)
     {
         var (random, hour) = (TestSeed.Random(1), 0);
@@ -195,6 +196,7 @@ public sealed class ExportCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task The_Python_iterator_is_lazy_stops_its_process_and_reports_errors()
     {
         await File.WriteAllLinesAsync(PathOf("records.jsonl"), Enumerable.Range(0, 2_000).Select(hour => Load(hour, "s1")));

@@ -6,6 +6,7 @@ using Encoding = System.Text.Encoding;
 namespace Analytics.Actors.Tests.Examples;
 
 /// <summary>Checks that a Parquet table keeps every value when columns appear late or change their type.</summary>
+[Trait("Tier", "Full")]
 public sealed class ParquetTableTests : IDisposable
 {
     private static readonly string[][] Families =

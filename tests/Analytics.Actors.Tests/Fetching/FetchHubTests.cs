@@ -43,6 +43,7 @@ public sealed class FetchHubTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_node_that_is_behind_fetches_for_itself_and_subscribes_when_it_has_caught_up()
     {
         var cluster = new HubCluster(2, End);
@@ -101,6 +102,7 @@ public sealed class FetchHubTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_subscriber_fetches_for_itself_when_its_relay_cannot_keep_up()
     {
         var cluster = Started(2, 100);

@@ -29,6 +29,7 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     public void Dispose() => Directory.Delete(folder, true);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Live_scores_equal_those_of_evaluate_and_of_the_reference_although_the_node_restarts()
     {
         var backtest = (await EvaluateAsync())["modules"]![0]!;
@@ -78,6 +79,7 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     });
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public Task The_module_page_and_the_station_page_show_the_scores() => RunAsync(restartAfter: 0, async node =>
     {
         foreach (var (page, sent) in new[] { ($"module/{Module}", rows), ("station/B", rows.FindAll(row => row.Station == "B")) })

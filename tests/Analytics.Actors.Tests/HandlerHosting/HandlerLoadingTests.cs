@@ -9,7 +9,6 @@ using Google.Protobuf;
 namespace Analytics.Actors.Tests.HandlerHosting;
 
 /// <summary>Tests how batch handlers are loaded, checked, reloaded and called, with real Python processes.</summary>
-[Trait("Category", "Slow")]
 public sealed class HandlerLoadingTests : IAsyncLifetime
 {
     private const string Batch = """ "batch": { "handler": "python:h:handler" } """;
@@ -72,6 +71,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [Theory]
     [InlineData("python:h:handler", """{"unit":"MW"}""")]
     [InlineData(UserHandler.Code, """{"of":"m T:0:7 2 3 MW","stations":"S1","failed":"S2","total":2}""")]
+    [Trait("Tier", "Full")]
     public async Task A_module_and_its_handler_share_the_settings_and_a_key_of_neither_is_refused(string handler, string expected)
     {
         const string Settings = "import dataclasses\n@dataclasses.dataclass\nclass Settings:\n";

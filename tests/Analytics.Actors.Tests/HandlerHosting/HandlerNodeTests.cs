@@ -12,7 +12,6 @@ using Microsoft.Extensions.Hosting;
 namespace Analytics.Actors.Tests.HandlerHosting;
 
 /// <summary>Tests batch handlers on a real node with real Python processes, through Kafka and the commands.</summary>
-[Trait("Category", "Slow")]
 public sealed class HandlerNodeTests : IAsyncLifetime
 {
     private const string Output = "MODULE-OUTPUT-M";
@@ -79,6 +78,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     [Theory]
     [InlineData("raises", "ValueError: the site is unknown (upload.py:10, in handler)")]
     [InlineData("kills", "process")]
+    [Trait("Tier", "Full")]
     public async Task A_handler_that_always_fails_leaves_a_dead_letter_that_the_corrected_handler_replays(string station, string reason)
     {
         await cluster.StartNodeAsync();
@@ -97,6 +97,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_call_whose_process_dies_is_repeated_in_a_new_process()
     {
         await cluster.StartNodeAsync();
@@ -129,6 +130,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Recompute_writes_the_results_without_calling_the_handler_and_does_not_publish()
     {
         await cluster.StartNodeAsync();

@@ -9,7 +9,6 @@ using Analytics.Actors.Tool.Demo.Verification;
 namespace Analytics.Actors.Tests.HandlerHosting;
 
 /// <summary>Tests the offline commands, the test kits and the demo's ledger with a module that has a batch handler.</summary>
-[Trait("Category", "Slow")]
 public sealed class OfflineHandlerTests : IAsyncLifetime
 {
     private const string Records = """
@@ -103,6 +102,7 @@ public sealed class OfflineHandlerTests : IAsyncLifetime
     [InlineData("modules", "try", "m")]
     [InlineData("modules", "try", "next")]
     [InlineData("export", "--module", "next", "--out", "-")]
+    [Trait("Tier", "Full")]
     public async Task Commands_that_need_only_results_do_not_load_the_handler(params string[] words)
     {
         File.Delete(Path.Combine(folder.Root, "modules", "h.py"));

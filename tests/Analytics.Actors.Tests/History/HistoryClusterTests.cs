@@ -6,6 +6,7 @@ using static Analytics.Actors.Tests.History.HistoryRig;
 namespace Analytics.Actors.Tests.History;
 
 /// <summary>Tests the history on PostgreSQL while nodes and the database stop.</summary>
+[Trait("Tier", "Full")]
 public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     [Fact]

@@ -114,6 +114,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Forget_deletes_the_history_even_if_the_station_has_no_state()
     {
         await FillAsync("A", "B", "C");
@@ -126,6 +127,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_locked_journal_fails_forget_with_a_message_about_what_was_deleted()
     {
         minTimeout = TimeSpan.Zero;
@@ -147,6 +149,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     [InlineData("in the backup")]
     [InlineData("ahead")]
     [InlineData("lost")]
+    [Trait("Tier", "Full")]
     public async Task After_a_restore_each_result_appears_once_if_the_journal_is(string journal)
     {
         await FillAsync("A");
@@ -178,6 +181,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task The_station_page_draws_the_forecasts_of_a_lead_time_against_the_measured_values()
     {
         await FillAsync(Odd);

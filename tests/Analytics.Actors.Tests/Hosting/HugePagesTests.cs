@@ -10,6 +10,7 @@ public class HugePagesTests
     private const int Megabyte = 1024 * 1024;
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Only_a_large_heap_is_gathered_and_once_after_each_full_collection()
     {
         var pages = new HugePages();

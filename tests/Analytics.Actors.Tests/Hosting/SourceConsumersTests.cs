@@ -47,6 +47,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Tier", "Full")]
     public async Task Whatever_is_ordered_while_schemas_are_learned_every_partition_is_read_to_its_end(int seed)
     {
         const int Partitions = 6, Orders = 12;

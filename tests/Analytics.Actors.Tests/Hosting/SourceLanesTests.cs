@@ -23,6 +23,7 @@ public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<Brok
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(2, true)]
+    [Trait("Tier", "Full")]
     public async Task A_backlog_under_backpressure_is_fetched_once_and_divided_evenly(int lanes, bool isBehind)
     {
         var stream = isBehind ? FetchStream.Behind : FetchStream.Front;

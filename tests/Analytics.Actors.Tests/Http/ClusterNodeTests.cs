@@ -8,7 +8,6 @@ using Analytics.Actors.Node.Hosting.Loop;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests several complete nodes on one broker and one database: joining, leaving, being declared down, and node roles.</summary>
-[Trait("Category", "Slow")]
 public sealed class ClusterNodeTests : IDisposable
 {
     private const string Meter = "SCHEDULE-DEVICE-METER";
@@ -71,6 +70,7 @@ public sealed class ClusterNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_node_that_is_declared_down_stops_says_who_did_it_and_its_shards_run_elsewhere()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);

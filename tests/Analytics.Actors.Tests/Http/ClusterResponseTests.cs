@@ -14,6 +14,7 @@ namespace Analytics.Actors.Tests.Http;
 /// <summary>
 /// Tests two nodes that share the shards. Either node can show and administer the whole cluster, and reports the nodes that it could not reach.
 /// </summary>
+[Trait("Tier", "Full")]
 public sealed class ClusterResponseTests : IDisposable
 {
     private const string SteerToken = "steer-0123456789abcdef";

@@ -16,7 +16,6 @@ using Analytics.Actors.Tool.Cli.Rendering;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Checks that two complete nodes under load apply new configuration versions without a restart, and lose or duplicate no record.</summary>
-[Trait("Category", "Slow")]
 public sealed class ConfigurationNodeTests : IDisposable
 {
     private const string Extra = "MODULE-OUTPUT-EXTRA";
@@ -26,6 +25,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Topics_and_modules_come_and_go_and_routing_changes_under_load_and_each_record_is_processed_once()
     {
         var whole = PipelineFiles.Valid(Text(station: "stationId", window: 5, hasExtra: true));
@@ -145,6 +145,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_version_that_cannot_be_taken_up_now_is_told_and_tried_again()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, false)));
@@ -163,6 +164,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_new_module_whose_topic_is_missing_is_refused_and_one_that_was_applied_all_the_same_holds_up_only_its_own_results()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, hasExtra: false)));
@@ -228,6 +230,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Each_node_loads_a_module_once_for_an_apply_and_runs_that_process()
     {
         var code = Path.Combine(folder.FullName, "counted.py");

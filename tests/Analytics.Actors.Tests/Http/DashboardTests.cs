@@ -25,6 +25,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     [BrowserTheory]
     [MemberData(nameof(Pages))]
+    [Trait("Tier", "Full")]
     public async Task Each_page_has_its_data_fits_and_asks_nobody_but_its_node(string page, string text)
     {
         foreach (var (width, scheme) in new[] { (1_400, "light"), (400, "dark") })
@@ -37,6 +38,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task A_station_shows_its_power_as_a_course_that_keys_can_read()
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, $"station/{LiveNodeFixture.Plain}");
@@ -48,6 +50,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task A_letter_is_shown_with_what_came_and_the_list_leads_to_it()
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "dead-letters");
@@ -88,6 +91,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task A_node_without_a_record_says_so_and_what_was_there_stays_while_it_is_away()
     {
         await using var own = await OwnNode.StartAsync(TestModule.Summary("m"));
@@ -110,6 +114,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task A_healthy_station_begins_with_OK_even_during_a_call_and_a_failing_station_does_not()
     {
         using var release = new ManualResetEventSlim();
@@ -147,6 +152,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     [InlineData(2)]
     [InlineData(21)]
     [InlineData(240)]
+    [Trait("Tier", "Full")]
     public async Task Overview_charts_have_a_time_axis_with_any_number_of_samples(int samples)
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "modules");
@@ -169,6 +175,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task No_legend_entry_is_blank_if_guns_series_or_tariff_periods_have_no_name()
     {
         await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer =>
@@ -200,6 +207,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public async Task Short_calls_are_shown_in_microseconds_in_the_dashboard_and_the_CLI()
     {
         await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteNumber("kw", 1))));
@@ -232,6 +240,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
+    [Trait("Tier", "Full")]
     public Task Many_stations_are_listed_page_by_page_and_found() => BrowseStationsAsync(browser, 5_000, _ => Task.CompletedTask);
 
     /// <param name="stations">A multiple of 5,000.</param>

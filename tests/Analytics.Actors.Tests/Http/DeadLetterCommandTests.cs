@@ -97,6 +97,7 @@ public sealed class DeadLetterCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task What_fails_again_is_replayed_once_by_an_order_for_all()
     {
         var strict = Pipeline("number");

@@ -14,7 +14,6 @@ using Grpc.Reflection.V1Alpha;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests the gRPC port of a running node with an ordinary client, without TLS and with HTTP/1 on the same port.</summary>
-[Trait("Category", "Slow")]
 public sealed class EngineTests : IDisposable
 {
     private const int CallsAtOnce = 2;

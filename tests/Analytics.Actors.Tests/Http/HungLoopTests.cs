@@ -6,7 +6,7 @@ using Analytics.Actors.Tests.Hosting;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests a node whose shard loop hangs while the rest of the node still responds.</summary>
-[Trait("Category", "Slow")]
+[Trait("Tier", "Full")]
 public class HungLoopTests
 {
     [Fact]

@@ -57,6 +57,7 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Roles_may_stand_where_the_configuration_says()
     {
         using var nested = new Authorizer(new AccessOptions { Jwt = issuer.Options with { Claims = ["realm_access.roles"], AdminValue = "operator" } },
@@ -147,6 +148,7 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_key_that_the_issuer_has_changed_is_taken_up()
     {
         var published = issuer.Jwks;

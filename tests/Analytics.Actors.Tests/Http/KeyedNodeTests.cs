@@ -12,7 +12,6 @@ using Analytics.Actors.Tests.Pipeline;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests complete nodes with a source keyed by station, where each shard reads the partition with its own number.</summary>
-[Trait("Category", "Slow")]
 public sealed class KeyedNodeTests : IDisposable
 {
     private const string Meter = "METER", Plain = "PLAIN";
@@ -108,6 +107,7 @@ public sealed class KeyedNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_topic_that_appears_while_nodes_run_is_read_from_where_it_says()
     {
         var topics = Topics();
@@ -128,6 +128,7 @@ public sealed class KeyedNodeTests : IDisposable
     [Theory]
     [InlineData("stop")]
     [InlineData("earliest")]
+    [Trait("Tier", "Full")]
     public async Task A_topic_made_anew_is_read_from_its_first_record(string policy)
     {
         var chosen = Pipeline(policy);

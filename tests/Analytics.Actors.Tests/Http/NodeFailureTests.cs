@@ -132,6 +132,7 @@ public sealed class NodeFailureTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_database_file_that_is_taken_away_shows_in_health_and_work_goes_on_when_it_is_back()
     {
         var pipeline = LiveNode.Pipeline("""{ "pv_prediction": { "topics": ["SCHEDULE-DEVICE-PV"] } }""");

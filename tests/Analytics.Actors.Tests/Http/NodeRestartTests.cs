@@ -6,8 +6,8 @@ using Analytics.Actors.Tests.CommandLines;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests a node that restarts before its brokers, as after a reboot. The node waits and reports the reason in one line.</summary>
-[Trait("Category", "Slow")]
 [Collection(Bench.IsolatedTests.Name)]
+[Trait("Tier", "Full")]
 public sealed class NodeRestartTests : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("second-start-");

@@ -14,7 +14,6 @@ using Analytics.Actors.Tool.Cli.Rendering;
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests complete nodes whose topics were re-created, and positions that an operator sets while a node runs.</summary>
-[Trait("Category", "Slow")]
 public sealed class PositionNodeTests : IDisposable
 {
     private const string Meter = "SCHEDULE-DEVICE-METER";
@@ -60,6 +59,7 @@ public sealed class PositionNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task With_policies_that_say_where_a_node_goes_on_by_itself_and_shows_the_gaps()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter], "earliest");

@@ -166,6 +166,7 @@ public class PythonFileTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task What_asks_for_too_much_is_not_worked_out()
     {
         var told = await PythonReader.ReadAsync(

@@ -25,6 +25,7 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_thousand_blocked_partitions_stay_within_the_limit_and_do_not_block_another()
     {
         const int Batches = 3, Records = 10, LimitKilobytes = 4_096;
@@ -106,6 +107,7 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_backlog_is_handed_to_the_paced_consumer_and_back_when_it_has_cleared()
     {
         var partition = FetchCounter.Fill(fixture, 1, batches: 300, recordsPerBatch: 100, recordBytes: 10)[0];

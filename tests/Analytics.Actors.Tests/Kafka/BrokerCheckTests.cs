@@ -19,6 +19,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
         (await RefusalAsync("127.0.0.1:1")).ShouldBe("Cannot reach a broker at 127.0.0.1:1: the connection was refused.");
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Who_says_nothing_is_given_up()
     {
         await using var listener = new Listener((stream, stop) => stream.CopyToAsync(Stream.Null, stop));

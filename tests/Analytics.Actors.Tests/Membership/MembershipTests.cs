@@ -4,7 +4,6 @@ using Google.Protobuf;
 namespace Analytics.Actors.Tests.Membership;
 
 /// <summary>Checks that nodes discover each other and share the shards.</summary>
-[Trait("Category", "Slow")]
 public class MembershipTests
 {
     [Fact]

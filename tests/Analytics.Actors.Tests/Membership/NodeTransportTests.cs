@@ -7,7 +7,6 @@ using Analytics.Actors.Tests.Http;
 namespace Analytics.Actors.Tests.Membership;
 
 /// <summary>Tests which peers may connect to a node as cluster members, and how other peers are rejected.</summary>
-[Trait("Category", "Slow")]
 public class NodeTransportTests
 {
     [Fact]
@@ -67,6 +66,7 @@ public class NodeTransportTests
     [InlineData("GET / HTTP/1.1\r\n\r\n")]
     [InlineData("\u0016\u0003\u0001\u00ff\u00ff")]
     [InlineData("")]
+    [Trait("Tier", "Full")]
     public async Task Who_speaks_something_else_is_cut_off_and_disturbs_nobody(string said)
     {
         await using var members = new Members();

@@ -70,6 +70,7 @@ public sealed class OcppReaderTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Damaged_frames_cause_only_documented_dead_letters()
     {
         var (random, charger) = (TestSeed.Random(2), new OcppNode());

@@ -36,6 +36,7 @@ public sealed class OcppSessionProperties
     }
 
     [SharedDataFact]
+    [Trait("Tier", "Full")]
     public void A_sample_of_the_published_sessions_gives_the_energy_of_each_hour() => CheckPublished(stations: 3, sessionsMax: 60);
 
     [SharedDataFact, Trait("Tier", "Full")]

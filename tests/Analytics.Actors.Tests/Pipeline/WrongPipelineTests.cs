@@ -250,6 +250,7 @@ public class WrongPipelineTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Long_chains_of_modules_are_walked_without_the_stack()
     {
         var modules = Enumerable.Range(0, 20_000).Select(i => $"\"m{i}\": {{ \"topics\": [\"T\"], \"dependsOn\": [\"m{(i + 1) % 20_000}\"] }}");

@@ -91,6 +91,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Single_results_windows_and_dependent_modules_are_published_once()
     {
         foreach (var (module, count) in ((string, int)[])[("single", 8), ("span", 8), ("gathered", 4), ("chained", 4), ("device", 1)])
@@ -108,6 +109,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task An_interrupted_run_publishes_nothing_twice()
     {
         var interrupted = await CommandRun.UntilAsync(false, text => text.Contains("will be published", StringComparison.Ordinal),
@@ -120,6 +122,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_repeat_publishes_the_rest_after_an_interruption_between_two_uploads()
     {
         using var uploads = SpooledUpload.NewSpool();
@@ -152,6 +155,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Private_state_is_rebuilt_from_the_oldest_record()
     {
         var run = await cluster.RunAsync("recompute", "--module", "total", "--since", Time(3), "--station", "S1", "--out", cluster.PathOf("out.jsonl"));
@@ -162,6 +166,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Try_rebuilds_the_input_for_every_kind_of_batch_id()
     {
         ((int)(await TryAsync("chained", "S2", batches[1]))["input"]!["kw"]!).ShouldBe(20);
@@ -174,6 +179,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Mistakes_are_refused_with_their_cause()
     {
         (string Words, string Message)[] mistakes =

@@ -6,6 +6,7 @@ using Analytics.Actors.Tests.Http;
 namespace Analytics.Actors.Tests.Recompute;
 
 /// <summary>Checks on generated records that unchanged code recomputes what a live node has uploaded, under the same batch ids.</summary>
+[Trait("Tier", "Full")]
 public sealed class RecomputeProperties
 {
     private const string Pipeline = """

@@ -40,6 +40,7 @@ public class RecordReaderTests
     private static readonly FieldLocator[] Locators = [.. Paths.Select(paths => new FieldLocator(paths))];
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Random_records_are_split_as_they_say() => CheckSeeds(4_000, random =>
     {
         var topic = random.Pick(Topics);
@@ -50,6 +51,7 @@ public class RecordReaderTests
     }).ShouldBeGreaterThan(500);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Mutated_records_are_split_as_they_say() => CheckSeeds(10_000, random =>
     {
         var topic = random.Pick(Topics);
@@ -62,6 +64,7 @@ public class RecordReaderTests
     }).ShouldBeGreaterThan(300);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Members_are_found_where_the_reader_finds_them() => CheckSeeds(10_000, random =>
     {
         var paths = random.Pick(Paths);

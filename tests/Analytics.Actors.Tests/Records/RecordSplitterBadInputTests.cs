@@ -138,6 +138,7 @@ public class RecordSplitterBadInputTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Ten_megabytes_are_no_trouble()
     {
         const int size = 10_000_000;

@@ -6,7 +6,6 @@ using static Analytics.Actors.Tests.Relay.RelaySamples;
 namespace Analytics.Actors.Tests.Relay;
 
 /// <summary>Tests the relay on the cluster port of real Akka members: discovery, mutual TLS and rejoining.</summary>
-[Trait("Category", "Slow")]
 public class RelayClusterTests
 {
     private static readonly string[] Relaying = [ClusterSystem.ShardRole, ClusterSystem.RelayRole];
@@ -55,6 +54,7 @@ public class RelayClusterTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_node_that_rejoins_with_a_new_actor_system_relays_under_its_new_name()
     {
         await using var members = new Members();
@@ -72,6 +72,7 @@ public class RelayClusterTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task An_unreachable_member_is_not_listed()
     {
         await using var members = new Members();

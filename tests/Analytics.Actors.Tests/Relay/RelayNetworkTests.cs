@@ -76,6 +76,7 @@ public sealed class RelayNetworkTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_peer_that_does_not_read_is_disconnected_when_its_queue_is_full_and_delays_no_other_peer()
     {
         const int QueueBytes = 2 << 20, RunBytes = 200_000;
@@ -109,6 +110,7 @@ public sealed class RelayNetworkTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_write_that_the_peer_does_not_take_times_out()
     {
         await using RelayEndpoint one = new(a, RelayEndpoint.TestLimits with { WriteTimeout = TimeSpan.FromMilliseconds(100) });

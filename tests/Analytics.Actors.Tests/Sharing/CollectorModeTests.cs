@@ -22,10 +22,10 @@ public class CollectorModeTests
         string.Join(' ', CollectorMode.VariablesFor(processors, name => name == set ? "0" : null).Select(variable => variable.Name)).ShouldBe(added);
 
     [Theory]
-    [Trait("Category", "Slow")]
     [InlineData(2, null, false)]
     [InlineData(4, null, true)]
     [InlineData(4, "0", false)]
+    [Trait("Tier", "Full")]
     public async Task A_node_keeps_its_process_id_arguments_and_diagnostics_with_either_collector(int processors, string? gcServer, bool isServer)
     {
         var folder = Directory.CreateTempSubdirectory("gc \u00e4 ").FullName;

@@ -3,13 +3,13 @@ using Analytics.Actors.Simulation;
 namespace Analytics.Actors.Tests.Simulation;
 
 /// <summary>Tests the simulator itself, so that its findings can be trusted.</summary>
-[Trait("Category", "Slow")]
 public class SimulatorTests
 {
     [Theory]
     [InlineData(3)]
     [InlineData(11)]
     [InlineData(29)]
+    [Trait("Tier", "Full")]
     public void A_seed_takes_the_same_course_each_time(int seed)
     {
         var first = Simulator.Run(seed, PlantedBug.None, null);
@@ -25,6 +25,7 @@ public class SimulatorTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
+    [Trait("Tier", "Full")]
     public void A_cluster_that_grows_to_six_nodes_and_shrinks_to_one_loses_nothing_and_pauses_no_shard_that_stays(int seed)
     {
         var round = RebalanceTorture.Run(seed);
@@ -33,6 +34,7 @@ public class SimulatorTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Nodes_share_their_fetches_in_a_calm_run_and_fall_back_under_faults()
     {
         var calm = Simulator.Run(5, PlantedBug.None, 4);
@@ -45,6 +47,7 @@ public class SimulatorTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_seed_of_the_telemetry_workload_is_reproducible()
     {
         var telemetry = PlantedBug.None with { Workload = WorkloadKind.Telemetry };
@@ -55,6 +58,7 @@ public class SimulatorTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_planted_bug_is_found_and_told_with_whom_it_concerns()
     {
         var found = Enumerable.Range(1, 20).Select(seed => Simulator.Run(seed, PlantedBugs.Find("windows-not-stored")!(), null))

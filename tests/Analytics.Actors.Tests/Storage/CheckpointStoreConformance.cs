@@ -314,6 +314,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Whatever_is_added_and_wherever_acknowledgements_end_the_outbox_has_just_the_rest()
     {
         var random = TestSeed.Random(28);

@@ -9,7 +9,6 @@ namespace Analytics.Actors.Tests.Storage;
 /// Injects server and network failures at each step of a commit. The reported outcome must match the database or be "unknown". After an unknown
 /// outcome, a takeover reads the actual state.
 /// </summary>
-[Trait("Category", "Slow")]
 public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IAsyncLifetime
 {
     // As it ends on the wire; every transaction begins with READ COMMITTED.
@@ -62,6 +61,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_commit_that_is_never_answered_is_unknown_when_its_time_is_up()
     {
         store = await Open(proxy.Port, Impatient);
@@ -95,6 +95,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_server_that_falls_silent_holds_nobody_up_for_ever()
     {
         store = await Open(proxy.Port, Impatient);
@@ -164,6 +165,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_server_that_crashes_in_the_middle_and_comes_back_has_every_acknowledged_checkpoint()
     {
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1, () => server.Stop("immediate"));
@@ -299,6 +301,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_server_that_falls_silent_in_the_tls_handshake_is_given_up()
     {
         using var silent = new SilentTls();
@@ -321,6 +324,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Of_several_hosts_a_standby_is_passed_over()
     {
         using var standby = new PostgreSqlServer();

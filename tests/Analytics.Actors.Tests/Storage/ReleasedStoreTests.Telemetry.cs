@@ -58,6 +58,7 @@ public sealed partial class ReleasedStoreTests
 
     [Theory]
     [MemberData(nameof(WithTelemetry))]
+    [Trait("Tier", "Full")]
     public void Grids_transactions_faults_and_private_state_continue(string name)
     {
         using var released = new ReleasedStore(name, server);

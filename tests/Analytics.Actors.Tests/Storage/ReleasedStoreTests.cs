@@ -105,6 +105,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(FourthKilled)]
     [InlineData(FourthStoppedOnServer)]
     [InlineData(FourthKilledOnServer)]
+    [Trait("Tier", "Full")]
     public async Task Its_shards_go_on_where_they_were(string name)
     {
         using var released = new ReleasedStore(name, server);

@@ -13,6 +13,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// one shard whose stations hold a full grid of 168 hours.
 /// </summary>
 [Collection(PostgreSqlTests.Name)]
+[Trait("Tier", "Full")]
 public sealed class StateSizeTests(PostgreSqlServer server)
 {
     private const string Grids = "GRIDS", Meters = "METERS";

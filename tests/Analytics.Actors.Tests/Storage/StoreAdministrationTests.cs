@@ -121,6 +121,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_backup_of_a_store_in_use_takes_the_place_of_what_came_after_it()
     {
         var (store, before) = await OpenAsync();

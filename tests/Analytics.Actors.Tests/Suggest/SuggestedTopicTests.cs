@@ -29,6 +29,7 @@ public class SuggestedTopicTests
 
     /// <summary>The topics of the default pipeline, which somebody has declared by hand.</summary>
     [Theory, MemberData(nameof(OwnTopics))]
+    [Trait("Tier", "Full")]
     public void The_default_pipelines_topics_are_declared_as_it_does(string topic)
     {
         var (text, proposed, inputs) = Propose(topic, [.. Fleet.Value[topic].TakeLast(1_000)]);

@@ -3,6 +3,7 @@ using static Analytics.Actors.Tests.Telemetry.StoredSampleWindow;
 namespace Analytics.Actors.Tests.Telemetry;
 
 /// <summary>A window that has aggregated its recent samples period by period must equal a window that aggregates them all at once.</summary>
+[Trait("Tier", "Full")]
 public class SampleCacheProperties
 {
     private const long MidnightMs = 1_762_214_400_000, MinuteMs = 60_000, StepMs = 20_000;

@@ -9,6 +9,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Tests.Telemetry;
 
 /// <summary>Measures a station whose 8 guns each report an energy register and a noisy power every minute, with 24 hours of lateness.</summary>
+[Trait("Tier", "Full")]
 public class SampleCostTests(ITestOutputHelper output)
 {
     private const long MidnightMs = 1_762_214_400_000, MinuteMs = 60_000;

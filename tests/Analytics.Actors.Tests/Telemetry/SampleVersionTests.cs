@@ -81,6 +81,7 @@ public class SampleVersionTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void A_full_window_rejects_samples_until_old_samples_leave_the_lateness()
     {
         const int GunCount = 500;

@@ -203,6 +203,7 @@ public class SharedSourceTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Random_expressions_are_refused_with_a_position_or_route_every_record_independently_of_earlier_records()
     {
         var random = TestSeed.Random(1);

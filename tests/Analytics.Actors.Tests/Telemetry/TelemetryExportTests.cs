@@ -13,7 +13,6 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Tests.Telemetry;
 
 /// <summary>Tests the telemetry that a collector receives from a node, and the effect of an unavailable collector.</summary>
-[Trait("Category", "Slow")]
 public sealed class TelemetryExportTests : IDisposable
 {
     private readonly string folder = Directory.CreateTempSubdirectory("analytics-telemetry-").FullName;

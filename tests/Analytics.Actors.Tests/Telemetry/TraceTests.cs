@@ -23,7 +23,6 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Tests.Telemetry;
 
 /// <summary>Tests the trace of a record, as seen by an in-process listener and in the record header.</summary>
-[Trait("Category", "Slow")]
 public sealed class TraceTests : IDisposable
 {
     private const string Trace = "0af7651916cd43dd8448eb211c80319c", Sender = "b7ad6b7169203331";

@@ -23,6 +23,7 @@ public partial class LayerTests
     [InlineData(typeof(NodeHost))]
     [InlineData(typeof(CommandRoot))]
     [InlineData(typeof(BenchScenarios))]
+    [Trait("Tier", "Full")]
     public void Folders_do_not_use_each_other_in_circles(System.Type ofProject)
     {
         var project = string.Join('.', ofProject.Namespace!.Split('.').Take(3));

@@ -11,6 +11,7 @@ using Analytics.Actors.Tests.Workers;
 namespace Analytics.Actors.Tests.Vectorized;
 
 /// <summary>Vectorized and single calls of the same Python code give the same uploads, with state, retries and a dependent module.</summary>
+[Trait("Tier", "Full")]
 public sealed partial class VectorizedProperties
 {
     private const string Code = """

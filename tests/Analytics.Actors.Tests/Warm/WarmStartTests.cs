@@ -16,7 +16,6 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 namespace Analytics.Actors.Tests.Warm;
 
 /// <summary>Tests a topic's <c>warm</c> duration and the warm header with complete nodes.</summary>
-[Trait("Category", "Slow")]
 public sealed class WarmStartTests : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("warm-");
@@ -26,6 +25,7 @@ public sealed class WarmStartTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_restart_keeps_the_boundary_so_history_is_never_called_and_later_records_are()
     {
         var pipeline = Pipeline("latest");

@@ -332,6 +332,7 @@ public class GridMergeTests
 
     /// <summary>Against a table in which each cell has its newest statement; with a crash behind each record, and in any order.</summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public void The_window_holds_the_newest_statement_about_every_cell()
     {
         var row = from hour in Gen.Choose(0, 9)

@@ -84,6 +84,7 @@ public class GridReadingTests
 
     /// <summary>Rows of one push as they usually come, with one here and there that differs in some way.</summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public void Rows_read_by_the_layout_of_the_last_one_are_the_rows()
     {
         var row = from hour in Gen.Choose(0, 15)

@@ -124,6 +124,7 @@ public class MergeWindowTests
 
     /// <summary>Members have the value of the newest item that names them, in whatever order items come, and with a crash behind each.</summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public void The_newest_item_that_names_a_member_says_what_it_is()
     {
         var item = from time in Gen.Choose(0, 30) from members in Gen.Choose(0, 9).NonEmptyListOf() select (time, members: members.Distinct().Take(5).ToList());

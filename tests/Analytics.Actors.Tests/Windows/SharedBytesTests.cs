@@ -79,6 +79,7 @@ public class SharedBytesTests
         }).Check(TestSeed.Config.WithMaxTest(400));
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Windows_that_share_a_pool_hold_what_windows_alone_hold() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps => Run(steps, shares: true).ShouldBe(Run(steps, shares: false)))
         .Check(TestSeed.Config.WithMaxTest(300));

@@ -90,6 +90,7 @@ public class WindowPropertyTests
         }).Check(TestSeed.Config);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Arbitrary_bytes_are_applied_without_an_exception()
     {
         var bytes = Gen.Frequency((1, ArbMap.Default.GeneratorFor<byte[]>()), (3, Mutated()));

@@ -12,7 +12,6 @@ using Analytics.Actors.Tests.Records;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Checks which input fields become NumPy arrays, by decoding encoded inputs in a real Python process.</summary>
-[Trait("Category", "Slow")]
 public sealed class ArrayInputTests
 {
     // Prints each input. It also checks that the arrays equal those that the training examples build from the input's JSON.

@@ -11,7 +11,6 @@ using Analytics.Actors.Tests.Storage;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Runs the shipped Python modules on the database of a release that stored their history in their results.</summary>
-[Trait("Category", "Slow")]
 public sealed class MemoryTakeoverTests
 {
     private const string Station = "ST00001", Health = "SOH_model", Mining = "customer_mining";

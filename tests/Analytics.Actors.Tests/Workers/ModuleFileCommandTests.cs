@@ -4,7 +4,6 @@ using Analytics.Actors.Tests.Pipeline;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Tests how local commands treat the <c>files</c> of a module.</summary>
-[Trait("Category", "Slow")]
 public sealed class ModuleFileCommandTests : IAsyncLifetime
 {
     private readonly ModuleFolder folder = new ModuleFolder()

@@ -8,7 +8,6 @@ using static Analytics.Actors.Tests.Workers.ModuleFolder;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Tests what a module's version depends on, that it describes the code that ran, and the checks of <c>files</c>.</summary>
-[Trait("Category", "Slow")]
 public sealed class ModuleVersionTests
 {
     private const string Keys = """ "files": ["data/model.txt"], "settings": { "a": 1, "b": { "x": "${HOME}", "y": 2 } }""";
@@ -82,6 +81,7 @@ public sealed class ModuleVersionTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_later_process_runs_the_loaded_code_after_a_refused_reload()
     {
         await using var folder = Sample().Use(Keys);
@@ -95,6 +95,7 @@ public sealed class ModuleVersionTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_later_process_that_reads_a_replaced_data_file_has_its_version()
     {
         await using var folder = Sample().Use(Keys);

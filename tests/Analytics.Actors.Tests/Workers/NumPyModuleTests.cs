@@ -5,7 +5,6 @@ using static Analytics.Actors.Tests.Workers.ModuleFolder;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Tests modules with <c>"arrays": "numpy"</c> in real worker processes, and the Python helpers that accept arrays.</summary>
-[Trait("Category", "Slow")]
 public sealed class NumPyModuleTests
 {
     private const string Arrays = """ "arrays": "numpy" """;
@@ -53,6 +52,7 @@ public sealed class NumPyModuleTests
     }
 
     [NumPyFact]
+    [Trait("Tier", "Full")]
     public async Task Training_examples_and_the_test_kit_have_the_types_that_the_module_receives()
     {
         await using var folder = new ModuleFolder().Write("pipeline.json", """
@@ -146,6 +146,7 @@ public sealed class NumPyModuleTests
     }
 
     [NumPyFact]
+    [Trait("Tier", "Full")]
     public async Task The_node_formats_returned_arrays_as_Python_would()
     {
         await using var folder = new ModuleFolder("""

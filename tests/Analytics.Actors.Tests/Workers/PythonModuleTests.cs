@@ -11,7 +11,6 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Tests functions in real Python processes: the values that they may return, and the ways in which they can fail.</summary>
-[Trait("Category", "Slow")]
 public sealed class PythonModuleTests : IAsyncLifetime
 {
     private const int Kills = 25, NoTimeoutMs = 3_600_000;
@@ -70,6 +69,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("shims", 1)]
     // What a user's own script prepares counts for each process.
     [InlineData("bin", 3)]
+    [Trait("Tier", "Full")]
     public async Task A_version_managers_script_is_run_once_and_what_is_behind_it_from_then_on(string place, int expected)
     {
         var script = Path.Combine(Directory.CreateDirectory(Path.Combine(folder, place)).FullName, "python3");
@@ -126,6 +126,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("f = 5", "TypeError: m:f is not a function")]
     [InlineData("def f(a): pass", "cannot be called with (station_id, module_input)")]
     [InlineData("import os\nos._exit(7)", "the process exited with code 7")]
+    [Trait("Tier", "Full")]
     public async Task What_cannot_be_loaded_is_told_with_the_reason(string code, string expected) =>
         (await LoadAsync(code)).ShouldNotBeNull().ShouldContain(expected);
 
@@ -285,6 +286,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Killed_processes_lose_no_call_and_double_none()
     {
         var module = Load("def f(station_id, module_input): return {'id': station_id}\n", threads: 4, processes: 2);

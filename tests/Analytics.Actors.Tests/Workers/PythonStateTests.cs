@@ -4,7 +4,6 @@ using static Analytics.Actors.Tests.Workers.ModuleFolder;
 namespace Analytics.Actors.Tests.Workers;
 
 /// <summary>Tests the <c>state</c> parameter of a Python module in real worker processes.</summary>
-[Trait("Category", "Slow")]
 public sealed class PythonStateTests
 {
     [Theory]
@@ -59,6 +58,7 @@ public sealed class PythonStateTests
     [InlineData("def f(s, i, **others): return {'got': others}", "{}", false)]
     [InlineData("def f(s, i, settings, *, state): return {'got': state}", """{"n":1}""", false)]
     [InlineData("from analytics_actors import State\ndef f(s, i, state: State = None): return {'got': state}", """{"n":1}""", false)]
+    [Trait("Tier", "Full")]
     public async Task A_parameter_with_another_purpose_does_not_receive_the_state(string code, string expected, bool isHinted)
     {
         await using var folder = new ModuleFolder(code);

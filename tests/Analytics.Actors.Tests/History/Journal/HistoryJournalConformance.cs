@@ -188,6 +188,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task The_sweep_reaches_all_stations_and_deletes_the_modules_that_lost_their_history()
     {
         string[] modules = ["a", "load-2", "load_2", "z", "load"];
@@ -251,6 +252,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Another_actor_system_reads_the_events_with_Akka_Persistence_Query()
     {
         await StoreAsync(clock.Result(89 * Day, 0), clock.Result(2 * Hour, 1), clock.Result(Hour, 2, module: "fee"));

@@ -20,7 +20,6 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Tests.Hosting.Executors;
 
 /// <summary>Tests complete nodes with different numbers of shard executors.</summary>
-[Trait("Category", "Slow")]
 public sealed class ExecutorNodeTests : IDisposable
 {
     private const int Shards = 8, Records = 40, StationsPerRecord = 5;
@@ -41,6 +40,7 @@ public sealed class ExecutorNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task State_positions_outputs_and_responses_are_the_same_for_any_number_of_executors_and_across_restarts()
     {
         var expected = await ProcessAsync(1);
