@@ -32,13 +32,16 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     /// <summary>The change logs of the shards that this store has taken over, or null if checkpoints always go to the tables directly.</summary>
     protected OwnedChangeLogs? ChangeLogs { get; init; }
 
+    /// <inheritdoc cref="StoreIdentity.Warning"/>
+    protected virtual string? Warning => null;
+
     public async ValueTask<StoreIdentity> OpenAsync(string group, int shardCount, CancellationToken cancellation)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
         var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount), cancellation).ConfigureAwait(false);
         (storeId, this.shardCount) = (identity.StoreId, shardCount);
-        return identity;
+        return identity with { Warning = Warning };
     }
 
     public async ValueTask<RecoveredShard> TakeOverAsync(ShardId shard, string owner, CancellationToken cancellation)

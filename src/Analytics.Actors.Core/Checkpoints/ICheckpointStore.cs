@@ -76,6 +76,9 @@ internal sealed record StoreIdentity(string StoreId, int SchemaVersion)
 
     /// <summary>The highest shard count that the store has ever had. Dead letters may refer to a shard that resharding removed.</summary>
     public int ShardsEver { get; init; }
+
+    /// <summary>A risk in the database setup that does not prevent a node from starting, or null if there is none.</summary>
+    public string? Warning { get; init; }
 }
 
 /// <summary>The outcome of one checkpoint in a group commit.</summary>

@@ -79,6 +79,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
             ConfigurationVersion = running?.ConfigurationWatcher.RunningVersion ?? 0,
             ConfigurationProblem = running?.ConfigurationWatcher.Problem,
             HistoryProblems = running?.History.Problems ?? [],
+            StoreWarning = connections?.Store.Warning,
         };
     }
 }

@@ -107,6 +107,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         LogOptionWarnings();
         var waits = new StartupSteps(options, parts, Context.Logger, cancellation);
         var store = await waits.OpenStoreAsync().ConfigureAwait(false);
+        if (store.Warning is { } warning) Context.Observer.Warn(warning);
         var identity = new NodeIdentity(
             options.NodeId, typeof(NodeHost).Assembly.GetName().Version!.ToString(3), options.Roles.Names, StartedAt,
             () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync);

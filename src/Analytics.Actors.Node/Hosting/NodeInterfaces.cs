@@ -158,4 +158,7 @@ internal sealed record NodeConditions
 
     /// <summary>The failures and the excessive lag of the result history.</summary>
     public IReadOnlyList<string> HistoryProblems { get; init; } = [];
+
+    /// <summary>A risk in the database setup, or null if there is none.</summary>
+    public string? StoreWarning { get; init; }
 }

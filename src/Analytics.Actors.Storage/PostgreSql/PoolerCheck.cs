@@ -4,24 +4,29 @@ using Npgsql;
 namespace Analytics.Actors.Storage.PostgreSql;
 
 /// <summary>
-/// Rejects a host whose connection pooler shares server sessions between clients, as PgBouncer does in transaction mode. The store needs its own
-/// sessions: durability and lock timeouts are session settings, operator commands detect running nodes by their sessions, and pg_dump changes the
-/// search path of its session.
+/// Detects a connection pooler that shares server sessions between clients, as PgBouncer does in transaction mode. Durability and lock timeouts are
+/// session settings, operator commands detect running nodes by their sessions, and pg_dump changes the search path of its session.
 /// </summary>
 /// <param name="connectionString">The address of one host.</param>
 /// <param name="database">The name of the database in messages.</param>
 internal sealed class PoolerCheck(string connectionString, string database)
 {
+    public const string Remedy = "Set PgBouncer's pool_mode to session for this database, or connect to PostgreSQL directly.";
+
     private const string Setting = "analytics.session";
 
     // A pooler can return the same server session by chance.
     private const int Rounds = 8;
 
     private volatile bool hasPassed;
+    private volatile bool sharesSessions;
+
+    /// <summary>True if the check has found shared sessions.</summary>
+    public bool SharesSessions => sharesSessions;
 
     /// <summary>Checks the host through a new connection. After one success, this method does nothing.</summary>
-    /// <exception cref="StoreRefusedException">The host does not keep sessions apart.</exception>
-    public async Task RequireSessionsAsync(NpgsqlConnection connection)
+    /// <exception cref="StoreRefusedException">The host shares sessions, and its commits are not durable by default.</exception>
+    public async Task RunAsync(NpgsqlConnection connection)
     {
         if (hasPassed) return;
         var session = new PostgreSqlSession(connection, database);
@@ -29,9 +34,16 @@ internal sealed class PoolerCheck(string connectionString, string database)
         var isDirect = (await session.ReadAsync("SELECT pg_backend_pid()", row => row.Integer(0)).ConfigureAwait(false))[0] == connection.ProcessID;
         if (!isDirect && !await KeepsSessionsAsync(session).ConfigureAwait(false))
         {
-            throw new StoreRefusedException(
-                $"Cannot use {database}: a connection pooler shares server sessions between clients, so durable commits and lock timeouts are not "
-                + "guaranteed. Set PgBouncer's pool_mode to session for this database, or connect to PostgreSQL directly.");
+            sharesSessions = true;
+            // Another client may have changed the current value in this session.
+            var defaults = await session.ReadAsync("SELECT reset_val FROM pg_settings WHERE name = 'synchronous_commit'", row => row.Text(0))
+                .ConfigureAwait(false);
+            if (defaults[0] == "off")
+            {
+                throw new StoreRefusedException(
+                    $"Cannot use {database}: a connection pooler shares server sessions between clients, and synchronous_commit is off by default. "
+                    + $"A database crash could lose committed checkpoints. {Remedy} Alternatively, set synchronous_commit to on for the database or role.");
+            }
         }
 
         hasPassed = true;

@@ -32,10 +32,17 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         ChangeLogs = new OwnedChangeLogs(this.options.ChangeLog);
     }
 
+    protected override string? Warning => sessions.SharesSessions
+        ? $"A connection pooler shares the server sessions of {address} between clients, so the node's session settings may not apply. "
+            + "A frozen node can keep its locks and block failover, and commits are only as durable as the server's default synchronous_commit. "
+            + $"Backups and most other store commands are refused. {PoolerCheck.Remedy}"
+        : null;
+
     public override async ValueTask BackUpAsync(Stream to, CancellationToken cancellation)
     {
         var (server, schema) = await Use(others, async (connection, session) =>
         {
+            session.RequireOwnSession();
             await AdminQueries.RequireStoreAsync(session).ConfigureAwait(false);
             return await BackupInfoAsync(connection, session).ConfigureAwait(false);
         }, cancellation).ConfigureAwait(false);
@@ -121,7 +128,8 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         {
             ObjectDisposedException.ThrowIf(disposed, this);
             await using var connection = await sessions.OpenAsync(cancellation).ConfigureAwait(false);
-            return await work(connection, new PostgreSqlSession(connection, address.ToString())).ConfigureAwait(false);
+            var session = new PostgreSqlSession(connection, address.ToString()) { IsShared = sessions.SharesSessions };
+            return await work(connection, session).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is NpgsqlException or IOException or SocketException or TimeoutException)
         {

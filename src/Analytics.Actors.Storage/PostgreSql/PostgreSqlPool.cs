@@ -17,6 +17,7 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
     private const int OpenSecondsMax = 60;
 
     private readonly IReadOnlyList<NpgsqlDataSource> hosts;
+    private readonly List<PoolerCheck> poolers = [];
     private readonly TimeSpan openingLimit;
     private volatile int latest;
 
@@ -58,11 +59,12 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
             settings.Host = name;
             var builder = new NpgsqlDataSourceBuilder(settings.ConnectionString);
             var pooler = new PoolerCheck(settings.ConnectionString, address.ToString());
+            poolers.Add(pooler);
             builder.UsePhysicalConnectionInitializer(
                 _ => throw new NotSupportedException("Connections must be opened with OpenAsync."),
                 async connection =>
                 {
-                    await pooler.RequireSessionsAsync(connection).ConfigureAwait(false);
+                    await pooler.RunAsync(connection).ConfigureAwait(false);
                     var session = new PostgreSqlSession(connection, name);
                     await session.RunAsync(setup).ConfigureAwait(false);
                     if (names.Length > 1 && (await session.ReadAsync("SELECT pg_is_in_recovery()", row => row.Boolean(0)).ConfigureAwait(false))[0])
@@ -71,6 +73,9 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
             return builder.Build();
         })];
     }
+
+    /// <summary>True if a host that has been used is a pooler that shares server sessions between clients.</summary>
+    public bool SharesSessions => poolers.Exists(pooler => pooler.SharesSessions);
 
     /// <summary>A connection that is ready for use, from the pool or a new one.</summary>
     /// <exception cref="NpgsqlException">No host can be used now; others of the library's and the network's exceptions say the same.</exception>

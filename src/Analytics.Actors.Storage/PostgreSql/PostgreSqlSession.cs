@@ -33,6 +33,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     private readonly List<Statement> statements = [];
 
+    /// <summary>True if a connection pooler shares the server session with other clients.</summary>
+    public bool IsShared { get; init; }
+
     public override string Kind => "postgresql";
     public override string Location => place;
 
@@ -105,8 +108,18 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         throw new StoreRefusedException($"The encoding of {place} is {encoding}, which cannot store all characters. Create a database with the encoding UTF8.");
     }
 
+    /// <exception cref="StoreRefusedException">The session is shared.</exception>
+    public void RequireOwnSession()
+    {
+        if (!IsShared) return;
+        throw new StoreRefusedException(
+            $"Cannot run this command on {place}: the command needs its own server session, but a connection pooler shares sessions between clients. "
+            + PoolerCheck.Remedy);
+    }
+
     public override async ValueTask RequireUnusedAsync(bool mayForce)
     {
+        RequireOwnSession();
         // What a node leaves is to be seen until the server has ended its sessions.
         for (var look = 1; await IsInUseAsync().ConfigureAwait(false); look++)
         {

@@ -29,28 +29,56 @@ public sealed class PgBouncerTests(PostgreSqlServer server) : IDisposable
     }
 
     [Theory]
-    [InlineData("transaction", 0)]
-    [InlineData("transaction", 1)]
-    [InlineData("statement", 0)]
-    public async Task Nodes_and_commands_refuse_a_pooler_that_shares_sessions(string mode, int roundRobin)
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Transaction_pooling_opens_with_a_warning_and_refuses_commands_that_need_a_session(int roundRobin)
     {
-        await StartAsync(mode, roundRobin);
+        await StartAsync("transaction", roundRobin, synchronousCommit: "on");
+        await using var store = Connect();
+
+        var identity = await store.OpenAsync("analytics", 2, default);
+
+        identity.Warning.ShouldNotBeNull().ShouldContain("pool_mode to session");
+        await using var command = Connect();
+        (await command.DescribeAsync(default)).StoreId.ShouldBe(identity.StoreId);
+        Func<Task>[] commands =
+        [
+            async () => await command.BackUpAsync(Stream.Null, default),
+            async () => await command.RestoreAsync(Stream.Null, default),
+            async () => await command.RenewAsync(force: false, default),
+            async () => await command.ReshardAsync(_ => 0, default),
+        ];
+        foreach (var run in commands) (await Should.ThrowAsync<StoreRefusedException>(run)).Message.ShouldContain("needs its own server session");
+    }
+
+    [Theory]
+    [InlineData("transaction")]
+    [InlineData("statement")]
+    public async Task Shared_sessions_are_refused_if_commits_are_not_durable_by_default(string mode)
+    {
+        await StartAsync(mode, roundRobin: 0, synchronousCommit: "off");
+        // A node of an earlier release leaves this setting in the shared session.
+        await using (var earlier = new NpgsqlConnection($"{Address};Pooling=false"))
+        {
+            await earlier.OpenAsync();
+            await using var set = new NpgsqlCommand("SET synchronous_commit = on", earlier);
+            await set.ExecuteNonQueryAsync();
+        }
+
         await using var store = Connect();
 
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await store.OpenAsync("analytics", 2, default));
-        refusal.Message.ShouldContain("pool_mode to session");
-        await Should.ThrowAsync<StoreRefusedException>(async () => await store.BackUpAsync(Stream.Null, default));
-        await Should.ThrowAsync<StoreRefusedException>(async () => await store.RestoreAsync(Stream.Null, default));
+        refusal.Message.ShouldContain("synchronous_commit is off");
     }
 
     [Fact]
     public async Task Session_pooling_keeps_the_settings_and_the_detection_of_running_nodes()
     {
-        await StartAsync("session", roundRobin: 0);
+        await StartAsync("session", roundRobin: 0, synchronousCommit: "off");
         await using var command = Connect();
         await using (var node = Connect())
         {
-            await node.OpenAsync("analytics", 2, default);
+            (await node.OpenAsync("analytics", 2, default)).Warning.ShouldBeNull();
             const string Settings = "SELECT current_setting('synchronous_commit') || ' ' || current_setting('lock_timeout')";
             var sessions = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => node.WithSession(session => session.ReadAsync(Settings, row => row.Text(0)))));
             sessions.ShouldAllBe(settings => settings[0] == "on 2min");
@@ -63,10 +91,10 @@ public sealed class PgBouncerTests(PostgreSqlServer server) : IDisposable
 
     private PostgreSqlCheckpointStore Connect() => new(PostgreSqlAddress.Parse(Address), PostgreSqlServer.Patient);
 
-    private async Task StartAsync(string mode, int roundRobin)
+    private async Task StartAsync(string mode, int roundRobin, string synchronousCommit)
     {
         server.Execute($"CREATE DATABASE {database}");
-        server.Execute($"ALTER DATABASE {database} SET synchronous_commit = off");
+        server.Execute($"ALTER DATABASE {database} SET synchronous_commit = {synchronousCommit}");
         var file = Path.Combine(folder.FullName, "pgbouncer.ini");
         await File.WriteAllTextAsync(file, $"""
             [databases]

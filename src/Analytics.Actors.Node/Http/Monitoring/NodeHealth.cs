@@ -63,6 +63,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (conditions.TopicsWithFewReplicas is { Count: > 0 } few)
             notes.Add($"The replication factor of {ProblemGroups.Listed(few)} is lower than that of a source topic. A broker outage can delay results, and a "
                 + "disk failure can lose them, while the input is still available. Add replicas with kafka-reassign-partitions.sh.");
+        if (conditions.StoreWarning is { } storeWarning) notes.Add(storeWarning);
         var troubles = node.Observer.Issues.Recent();
         notes.AddRange(Of("Module", "failed in its last call for", troubles[StationIssue.Call]));
         notes.AddRange(Of("Topic", "has dead letters for", troubles[StationIssue.DeadLetter]));
