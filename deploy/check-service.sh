@@ -81,6 +81,12 @@ case "$1 $2" in
   *) exec /srv/build/analytics "$@" ;;
 esac
 END
+cat >"$work/build/deploy/broken-without-store" <<'END'
+#!/bin/sh
+# This program works while it is staged, and fails once it is installed.
+[ "$0" != /opt/analytics/analytics ] || { echo cannot run; exit 1; }
+exec /srv/build/analytics "$@"
+END
 cat >"$work/build/deploy/broken-postgresql" <<'END'
 #!/bin/sh
 sql() { psql -h 127.0.0.1 -U postgres -Atc "$1" analytics; }
@@ -136,6 +142,8 @@ step "a second run upgrades the service" 0 "healthy: " on /srv/build/deploy/scri
 on bash -c 'cp -r /srv/build /srv/broken && install /srv/build/deploy/broken /srv/broken/analytics'
 step "a version that migrates the store and fails is rolled back" 1 "The previous version is running again" on /srv/build/deploy/scripts/deploy.sh --build /srv/broken --wait 5
 step "the previous version is healthy" 0 "16 of 16 running" on analytics cluster status
+on install /srv/build/deploy/broken-without-store /srv/broken/analytics
+step "a version that fails and cannot read the store is rolled back" 1 "The previous version is running again" on /srv/build/deploy/scripts/deploy.sh --build /srv/broken --wait 5
 before=$(restarts)
 on systemctl kill --kill-whom=main --signal=STOP analytics-node
 for _ in $(seq 450); do [ "$(restarts)" != "$before" ] && break; sleep 0.1; done

@@ -145,7 +145,8 @@ tell_trouble
 $is_update || fail "The service is installed but not healthy. Fix the errors above, then run: systemctl restart $unit"
 say "Rolling back to the previous version..."
 systemctl stop "$unit"
-after=$(schema || true)
+# A failure exits the subshell, so it must be handled outside.
+after=$(schema) || after=
 # Restore the store only if it was migrated, because a restore recomputes all results since the backup.
 restored=()
 if [ -n "$before" ] && [ -n "$after" ] && [ "$after" != "$before" ]; then restored=("$saved"); fi
