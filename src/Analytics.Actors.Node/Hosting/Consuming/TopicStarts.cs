@@ -78,8 +78,13 @@ internal sealed class TopicStarts(ICheckpointStore store, PositionLookup lookup,
 
     private async Task<long> LatestAsync(TopicPartition partition, TopicStart start, LogRange log)
     {
-        // A log that ends before the recorded offset has been replaced.
-        if (start.EndOf(partition.Partition) is { } end) return end <= log.High ? end : log.Low;
+        if (start.EndOf(partition.Partition) is { } end)
+        {
+            if (end <= log.High) return end;
+            warn($"Partition {partition} ended at offset {end} when consumption of its topic began, but now ends at {log.High}. "
+                + $"Its log was truncated or replaced, so all its records are consumed, beginning at offset {log.Low}.");
+            return log.Low;
+        }
 
         // Timestamps in seconds are rounded down.
         var sinceMs = start.AtMs - start.AtMs % 1_000;
