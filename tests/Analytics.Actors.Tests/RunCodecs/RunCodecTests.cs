@@ -66,7 +66,7 @@ public class RunCodecTests
     [InlineData(typeof(RoutedEvents.Event), "Batches Index ItemIndexes ItemTopics Items OfKey Ordinal Rejected Removes Station")]
     [InlineData(typeof(RoutedEvents), "Batches Events ItemIndexes Items Records")]
     [InlineData(typeof(RoutedRecord), "Events Manifests")]
-    [InlineData(typeof(RoutedRun), "Behind Bytes From Last Opening RecordCount Shards To Version chunks holders lastValue outputs records routed rows spareStarts starts")]
+    [InlineData(typeof(RoutedRun), "Behind Bytes From Last Opening RecordCount Shards To Version chunks holders lastValue outputs records routed rows spareStarts split starts")]
     [InlineData(typeof(BatchReference), "_hasBits0 _unknownFields batchId_ home_ module_ windowStartMs_")]
     [InlineData(typeof(RejectedPart), "_unknownFields bytes_ checksum_ code_ detail_ form_ length_")]
     [InlineData(typeof(Origin), "Partition Sequence Shard Store")]
