@@ -18,8 +18,10 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     /// <summary>
     /// Returns false if unsent uploads or early outcomes have reached their limit. No other limit applies, because shards could deadlock.
     /// </summary>
+    /// <remarks>While priority messages are pending, the shard reads no source, so its early outcomes cannot drain. Their limit is then suspended.</remarks>
     public bool CanAccept(BatchEnvelope envelope) =>
-        outputs.Outbox.OutputBytes < settings.OutboxBytesMax && !(envelope.Answers.Any(batches.IsEarly) && batches.IsBufferFull);
+        outputs.Outbox.OutputBytes < settings.OutboxBytesMax
+        && (outputs.Outbox.HasPriorityMessages || !(envelope.Answers.Any(batches.IsEarly) && batches.IsBufferFull));
 
     /// <summary>What another shard has told. Whether it had come before its lane tells; of what was sent in another way, its origin.</summary>
     public void Take(BatchEnvelope envelope, in LogRecord record, long nowMs)

@@ -44,6 +44,6 @@ internal sealed class LegacyOutputs(ShardSettings settings, IReadOnlyList<Legacy
             if (places[shard] <= record.Offset) Route(shard, false, new BatchEnvelope { Manifests = { manifest } }, record.TimestampMs);
     }
 
-    private void Route(int shard, bool isParts, IMessage envelope, long timestampMs) =>
-        shards[shard].Enqueue(isParts, new ShardId(shard), envelope.ToByteArray(), timestampMs);
+    private void Route(int shard, bool isEvents, IMessage envelope, long timestampMs) =>
+        shards[shard].Enqueue(isEvents, envelope.ToByteArray(), timestampMs);
 }

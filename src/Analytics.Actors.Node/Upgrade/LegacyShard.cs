@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Routing;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Upgrade;
@@ -27,35 +26,20 @@ internal sealed class LegacyShard(RecoveredShard recovered)
 
     public long QueuedBytes { get; private set; }
 
-    /// <summary>Where it stood in a log; null: it had read nothing of it.</summary>
+    /// <summary>Returns the shard's position in a log, or null if the shard has read nothing from the log.</summary>
     public long? PositionIn(TopicPartition log, int incarnation = 0) =>
         recovered.Positions.FirstOrDefault(position => position.Partition == log && position.Incarnation == incarnation)?.Next;
 
-    /// <summary>Converts a record of one of the two internal topics, sent or unsent, to a message for its shard.</summary>
-    /// <param name="isParts">True for station events, false for manifests and outcomes.</param>
-    public void Enqueue(bool isParts, ShardId to, byte[] value, long timestampMs)
+    /// <summary>Converts a record of one of the two internal topics, sent or unsent, to a message from this shard to itself.</summary>
+    /// <remarks>The shard deduplicates these records by their highest offset, so it drops a record that a later one has overtaken. Only a single
+    /// channel of a single sender keeps them in order. The channel has priority, so that no new message overtakes them either.</remarks>
+    /// <param name="isEvents">True for station events, false for manifests and outcomes.</param>
+    public void Enqueue(bool isEvents, byte[] value, long timestampMs)
     {
-        queued.Add(
-            new OutboxEntry(new TopicPartition(isParts ? MessageChannel.Events : ChannelOf(value), to.Value), ++state.LastTold, null, value, [], timestampMs));
+        var channel = new TopicPartition(isEvents ? MessageChannel.Events : MessageChannel.Batches, Id.Value);
+        queued.Add(new OutboxEntry(channel, ++state.LastTold, null, value, [], timestampMs));
         QueuedBytes += value.Length;
     }
-
-    /// <summary>What the shard was about to write to the two topics.</summary>
-    public void Readdress(string group)
-    {
-        foreach (var entry in recovered.Outbox)
-        {
-            var isParts = entry.Destination.Topic == ShardSettings.EventsTopicOf(group);
-            if (!isParts && entry.Destination.Topic != ShardSettings.BatchTopicOf(group)) continue;
-            Enqueue(isParts, new ShardId(entry.Destination.Partition), entry.Value, entry.TimestampMs);
-            Acknowledge(entry.Destination, entry.Sequence);
-        }
-    }
-
-    // Outcomes need not be delivered before newly read records.
-    private static string ChannelOf(byte[] value) =>
-        WireMessages.Read(BatchEnvelope.Parser, value, out _) is { Manifests.Count: 0, Answers: [var answer, ..] }
-            ? MessageChannel.Of(MessageChannel.Batches, new TopicPartition(answer.Topic, answer.Partition)) : MessageChannel.Batches;
 
     /// <summary>Removes a destination's outbox entries up to this sequence number, because they were sent or rerouted.</summary>
     public void Acknowledge(TopicPartition destination, long upTo) => removed.Add(new OutboxAcknowledgement(destination, upTo));
@@ -63,7 +47,7 @@ internal sealed class LegacyShard(RecoveredShard recovered)
     /// <summary>Records that a log has been migrated up to this position.</summary>
     public void Advance(PartitionPosition position) => positions.Add(position);
 
-    /// <param name="isLast">Nothing of it is left to be done.</param>
+    /// <param name="isLast">True if the shard's migration is complete.</param>
     public ShardCheckpoint TakeCheckpoint(bool isLast)
     {
         state.InternalTopicsRead |= isLast;
@@ -71,7 +55,7 @@ internal sealed class LegacyShard(RecoveredShard recovered)
         {
             Shard = Id, Epoch = recovered.Epoch, Number = ++number, ShardState = Google.Protobuf.MessageExtensions.ToByteArray(state),
             Entities = [], Positions = [.. positions], DedupOffsets = [], OutboxAdded = [.. queued], OutboxRemoved = [.. removed],
-            // Its next owner is as careful as it would have been.
+            // After a crash of the earlier release, the next owner must still run crash recovery.
             Release = isLast && recovered.ReleasedGracefully, Version = long.MaxValue,
         };
         queued.Clear();

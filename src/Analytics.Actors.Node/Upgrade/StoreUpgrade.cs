@@ -48,6 +48,7 @@ internal sealed class StoreUpgrade(
             shards.Add(shard);
         }
 
+        if (!await UnsentMessages.MoveAsync(store, settings.Group, shards, cancellation).ConfigureAwait(false)) return null;
         await TakePositionsAsync(cancellation).ConfigureAwait(false);
         foreach (var topic in returned)
             if (!await MigrateResultsAsync(shards, topic, counts.GetValueOrDefault(topic.Name), cancellation).ConfigureAwait(false)) return null;
@@ -62,7 +63,7 @@ internal sealed class StoreUpgrade(
         (await store.CommitAsync([.. shards.Where(shard => shard.NeedsCheckpoint).Select(shard => shard.TakeCheckpoint(isLast))], cancellation)
             .ConfigureAwait(false)).All(outcome => outcome == CheckpointOutcome.Committed);
 
-    // Migrates the shard's unread incoming messages and its unsent outgoing messages. The receiver drops duplicates by its deduplication offsets.
+    // Migrates the shard's unread incoming messages. The shard drops duplicates by its deduplication offsets.
     private async Task<bool> MigrateMessagesAsync(LegacyShard shard, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
     {
         var (parts, batches) = (settings.EventsTopic, settings.BatchTopic);
@@ -82,7 +83,7 @@ internal sealed class StoreUpgrade(
             var range = await RangeOfAsync(partition).ConfigureAwait(false);
             foreach (var record in LogReader.Read(kafka, reader, partition, ClampOffset(range, partition, shard, from ?? 0), range.High, log))
             {
-                shard.Enqueue(topic == parts, shard.Id, record.Value.ToArray(), record.TimestampMs);
+                shard.Enqueue(topic == parts, record.Value.ToArray(), record.TimestampMs);
                 if (shard.QueuedBytes < TransactionBytes) continue;
                 shard.Advance(new PartitionPosition(partition, record.Offset + 1, -1, 0));
                 if (!await CommitAsync([shard], false, cancellation).ConfigureAwait(false)) return false;
@@ -91,7 +92,6 @@ internal sealed class StoreUpgrade(
             if (from is not null || range.High > 0) shard.Advance(new PartitionPosition(partition, range.High, -1, 0));
         }
 
-        shard.Readdress(settings.Group);
         return true;
     }
 

@@ -121,16 +121,15 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         (batches.Count > 0).ShouldBe(isKilled);
         (outbox.Count > 0).ShouldBe(isKilled);
 
-        // What was to go to another shard by way of a topic is told to it.
+        // Unsent records of the internal topics become messages for their receivers.
         await using (var store = released.Connect())
         {
             await store.OpenAsync(group, shards, default);
-            for (var number = 0; number < shards; number++)
-            {
-                var shard = new LegacyShard(await store.TakeOverAsync(new ShardId(number), "upgrade", default));
-                shard.Readdress(group);
-                if (shard.NeedsCheckpoint) (await store.CommitAsync([shard.TakeCheckpoint(isLast: true)], default)).ShouldBe([CheckpointOutcome.Committed]);
-            }
+            List<LegacyShard> legacy = [];
+            for (var number = 0; number < shards; number++) legacy.Add(new LegacyShard(await store.TakeOverAsync(new ShardId(number), "upgrade", default)));
+            (await UnsentMessages.MoveAsync(store, group, legacy, default)).ShouldBeTrue();
+            foreach (var shard in legacy.Where(shard => shard.NeedsCheckpoint))
+                (await store.CommitAsync([shard.TakeCheckpoint(isLast: true)], default)).ShouldBe([CheckpointOutcome.Committed]);
         }
 
         var node = Start(released, pipeline);
