@@ -20,7 +20,7 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
     public static IEnumerable<object[]> Cases => ReleaseTheoryAttribute.Programs
         .SelectMany(program => new object[][] { [program, "PostgreSQL", true], [program, "SQLite", true], [program, "SQLite", false] });
 
-    /// <param name="isKilled">How the release's nodes end: killed while their routers have sent what no shard has read, or stopped in order.</param>
+    /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
     [ReleaseTheory]
     [MemberData(nameof(Cases))]
     public async Task What_a_release_left_on_its_way_counts_once(string release, string kind, bool isKilled)
@@ -41,7 +41,7 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         await using var feed = new NumberedFeed(cluster, 1);
         var shards = cluster.StartNode("node-1", program: program);
         await cluster.StartedAsync(shards);
-        // It only routes: what it sends after the other's end stands in the shards' logs.
+        // This node only routes. With the first release, what it sends after node-1 has ended stays unread in the internal topics.
         var router = cluster.StartNode("node-2", program: program, more: "roles=router");
         await cluster.StartedAsync(router);
         await cluster.UploadedAsync(20, Limit);

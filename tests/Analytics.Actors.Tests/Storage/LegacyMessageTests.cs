@@ -30,7 +30,8 @@ public sealed class LegacyMessageTests : IAsyncLifetime
     [Fact]
     public async Task Outcomes_that_alternate_between_source_partitions_complete_their_batches()
     {
-        await UpgradeAsync([.. Enumerable.Range(0, 4).SelectMany(number => new[] { Manifest(number % 2, number / 2), Outcome(number % 2, number / 2, number) })]);
+        IMessage[] manifests = [Manifest(0, 0), Manifest(1, 0), Manifest(0, 1), Manifest(1, 1)];
+        await UpgradeAsync([.. manifests, Outcome(0, 0, 0), Outcome(1, 0, 1), Outcome(0, 1, 2), Outcome(1, 1, 3)]);
 
         BatchIds(Start()).ShouldBe(["METERS:0:0", "METERS:1:0", "METERS:0:1", "METERS:1:1"], ignoreOrder: true);
     }
