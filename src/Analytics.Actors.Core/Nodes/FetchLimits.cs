@@ -23,7 +23,7 @@ internal sealed record FetchLimits
     /// <summary>A partition with more unread offsets has a backlog.</summary>
     public long BacklogOffsets { get; init; } = 10_000;
 
-    /// <summary>The share of a shard's capacity by which a turn may exceed the limit of its topic. Without it, a turn would be one record.</summary>
+    /// <summary>The share of a shard's free capacity by which a turn may exceed the limit of its topic. Without it, a turn would be one record.</summary>
     public double TurnShare { get; init; } = 0.05;
 
     /// <summary>The weight of the runs that a relay sends to one node before it needs an acknowledgement.</summary>

@@ -190,7 +190,7 @@ internal sealed class NodeCore
             case LogEndsSeen seen:
                 // The clock was set back during the request, so the response would look like the end of an outage.
                 if (seen.AskedMs > nowMs) break;
-                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs);
+                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs, nowMs);
                 break;
             case SourceClosed closed: sources.Close(closed.Partition, effects); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(returned.Call, returned.Outcome, returned.Releases, nowMs); break;

@@ -205,7 +205,7 @@ internal sealed class Shard
     private bool MayRelease => stations.IsScanned || !Calls.IsWriteAhead;
 
     /// <summary>See <see cref="ShardBacklog.FullnessOf"/>.</summary>
-    public double FullnessOf(string topic) => backlog.FullnessOf(topic);
+    public double FullnessOf(string topic, bool hasBacklog) => backlog.FullnessOf(topic, hasBacklog);
 
     /// <summary>See <see cref="PartitionCursors.Open"/>.</summary>
     public void Open(SourceOpening opening)
@@ -228,7 +228,8 @@ internal sealed class Shard
     public long? PositionOf(TopicPartition source) => logs.Of(source).Next;
 
     /// <summary>See <see cref="SourceProgress.UpdateEndOffsets"/>.</summary>
-    internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs) => progress.UpdateEndOffsets(ends, requestedMs);
+    internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs, long nowMs) =>
+        progress.UpdateEndOffsets(ends, requestedMs, nowMs);
 
     /// <summary>See <see cref="Arrivals.Take(RoutedRun, double, long)"/>.</summary>
     public bool Receive(RoutedRun run, double fullnessMax, long nowMs)

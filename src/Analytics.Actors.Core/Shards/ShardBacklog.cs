@@ -43,8 +43,11 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
         }
     }
 
-    /// <summary>Returns the part of <see cref="Fullness"/> that is not due to the calls of other topics or of timers.</summary>
-    public double FullnessOf(string topic) => Math.Max(CallShare(LoadOf(topic).Calls), BufferShare);
+    /// <summary>
+    /// Returns the part of <see cref="Fullness"/> that counts for a topic. Buffered bytes are not tracked by topic, so they count for every topic
+    /// with a backlog.
+    /// </summary>
+    public double FullnessOf(string topic, bool hasBacklog) => Math.Max(CallShare(LoadOf(topic).Calls), hasBacklog ? BufferShare : 0);
 
     /// <summary>Attributes new calls to a source topic, or to none.</summary>
     public void AttributeCalls(string? topic) => calls.Cause = topic is null ? null : LoadOf(topic);

@@ -25,13 +25,13 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
 
     /// <summary>Records the log end offsets that were requested from the brokers at <paramref name="requestedMs"/>.</summary>
     /// <param name="ends">The end offset of a partition whose broker did not respond is <see cref="long.MaxValue"/>.</param>
-    public void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs)
+    public void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs, long nowMs)
     {
         var byTopic = ends.Where(end => end.Value > 0 && (settings.ReaderOf(end.Key) ?? shard) == shard).ToLookup(end => end.Key.Topic);
         foreach (var (topic, progress) in sources)
         {
             if (byTopic[topic].Any(end => end.Value == long.MaxValue)) continue;
-            progress.Add(requestedMs, byTopic[topic].Select(end => (cursors.Of(end.Key), end.Value)));
+            progress.Add(requestedMs, nowMs, byTopic[topic].Select(end => (cursors.Of(end.Key), end.Value)));
         }
     }
 

@@ -4,8 +4,11 @@ namespace Analytics.Actors.Core.Shards;
 /// <param name="takenOverMs">The time of the shard's takeover.</param>
 internal sealed class TopicProgress(long takenOverMs)
 {
-    // End offsets are requested every two seconds. A longer gap between two responses indicates a broker outage.
+    // End offsets are requested every two seconds. A longer gap between a response and the next request indicates an outage.
     private const long OutageMs = 4_500;
+
+    // A response can take this long because of another topic's broker.
+    private const long ResponseMaxMs = 5_000;
 
     // The grace time is as long as the outage, within these bounds.
     private const long GraceMinMs = 5_000, GraceMaxMs = 30_000;
@@ -13,17 +16,17 @@ internal sealed class TopicProgress(long takenOverMs)
     // A shard with a steady lag never reaches the newest end offsets, so the oldest ones that it has not reached are kept too.
     private EndOffsets? oldest, newest;
     private long? readUntilMs;
-    private long lastRequestMs = takenOverMs;
+    private long lastResponseMs = takenOverMs;
 
     /// <summary>Until this time, producers may still deliver the records that they buffered during the last outage.</summary>
     public long GraceEndMs { get; private set; } = takenOverMs + GraceMinMs;
 
     /// <summary>Adds the end offsets that were requested at <paramref name="requestedMs"/>.</summary>
-    public void Add(long requestedMs, IEnumerable<(PartitionCursor Cursor, long End)> ends)
+    public void Add(long requestedMs, long nowMs, IEnumerable<(PartitionCursor Cursor, long End)> ends)
     {
-        var gapMs = requestedMs - lastRequestMs;
+        var gapMs = requestedMs - lastResponseMs;
         if (gapMs > OutageMs) GraceEndMs = Math.Max(GraceEndMs, requestedMs + Math.Clamp(gapMs, GraceMinMs, GraceMaxMs));
-        lastRequestMs = requestedMs;
+        lastResponseMs = Math.Min(nowMs, requestedMs + ResponseMaxMs);
 
         DropReached();
         oldest ??= newest;
@@ -39,7 +42,7 @@ internal sealed class TopicProgress(long takenOverMs)
 
     public void ClockSetBack(long byMs)
     {
-        lastRequestMs -= byMs;
+        lastResponseMs -= byMs;
         GraceEndMs -= byMs;
         oldest = newest = null;
         readUntilMs = null;

@@ -29,6 +29,17 @@ public sealed class TopicFairnessTests
         CompleteUntil(node, () => node.WaitingCalls.Count == 0).ShouldBe(Records * Stations);
     }
 
+    [Fact]
+    public void Two_blocked_backlogs_do_not_fill_the_shard()
+    {
+        var node = Node(Records, callsMax: 1_000).Hold("other");
+        WriteBacklog(node, Meters, partitions: 1);
+        WriteBacklog(node, Params, partitions: 1);
+        node.Run();
+        node.Shard.HasWaitingRuns.ShouldBeTrue();
+        node.Shard.IsFull.ShouldBeFalse();
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(4)]
@@ -66,7 +77,7 @@ public sealed class TopicFairnessTests
         Math.Min(Applied(Meters), Applied(Params)).ShouldBeGreaterThan((Records * Stations) - CallsMax);
     }
 
-    private static CoreNode Node(int runLength, bool isKeyed = false)
+    private static CoreNode Node(int runLength, bool isKeyed = false, int callsMax = CallsMax)
     {
         var pipeline = Build(
             $$"""
@@ -77,7 +88,7 @@ public sealed class TopicFairnessTests
             "slow": { "topics": ["METERS"], "coalesce": "every", "batch": "none" },
             "other": { "topics": ["PARAMS"], "coalesce": "every", "batch": "none" }
             """);
-        var options = new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsMax = CallsMax } };
+        var options = new CoreNodeOptions { RunLengthMax = runLength, Adjust = settings => settings with { CallsMax = callsMax } };
         return new CoreNode(pipeline, options).Hold("slow");
     }
 

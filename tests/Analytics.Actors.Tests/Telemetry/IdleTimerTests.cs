@@ -127,6 +127,21 @@ public sealed class IdleTimerTests
     }
 
     [Fact]
+    public void Slow_responses_are_no_outage()
+    {
+        const long ResponseMs = 5_000;
+        var node = Node(FiveMinutes(isGrid: false));
+        node.Produce(Meters, Values(1, "S1"));
+        while (ClosedMs(node) is null && node.NowMs < PeriodEndMs + 60_000)
+        {
+            node.Advance(PollMs + ResponseMs);
+            node.Send(new LogEndsSeen(new Dictionary<TopicPartition, long> { [new(Meters, 0)] = 1 }, node.NowMs - ResponseMs));
+        }
+
+        ClosedMs(node).ShouldNotBeNull().ShouldBeLessThanOrEqualTo(PeriodEndMs + PollMs + (2 * ResponseMs) + RetryMs);
+    }
+
+    [Fact]
     public void A_short_window_closes_while_a_long_window_of_the_station_is_open()
     {
         var node = Node(With("""
