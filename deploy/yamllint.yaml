@@ -1,4 +1,6 @@
 extends: default
+# These files imitate the configurations of users.
+ignore: "**/tests/inputs/"
 rules:
   line-length: { max: 180 }
   document-start: disable

@@ -1,4 +1,4 @@
-"""Copies the output of `dotnet test` to standard output, and replaces the line of each passed test with a periodic count.
+"""Reads the output of `dotnet test`, and prints the failed tests and a periodic count of all results.
 
 Usage: dotnet test ... --logger "console;verbosity=normal" | progress.py TITLE
 """
@@ -9,15 +9,14 @@ import re
 import sys
 import threading
 import time
-from collections import Counter
+from collections import Counter, deque
 
 INTERVAL_SECONDS = 15
 
 RESULT = re.compile(r"  (Passed|Failed|Skipped) \S")
 
-# The runner's banner and its own summary. summarize.py prints the totals and the reasons of skipped tests.
-NOISE = re.compile(r"\[xUnit\.net |VSTest version|Starting test execution|A total of \d+ test files|Results File:|Test Run Successful|\s*$"
-                   r"|\s*(Total tests|Total time|Passed|Failed|Skipped): ")
+# The tests' own output is printed only if the run fails without a failed test, as after a crash of the test host.
+LAST_LINES = 40
 
 
 def main(title: str) -> None:
@@ -35,16 +34,24 @@ def main(title: str) -> None:
 
     reporter = threading.Thread(target=report_periodically, daemon=True)
     reporter.start()
+    last_lines: deque[str] = deque(maxlen=LAST_LINES)
+    outcome = ""
+    is_successful = False
     for data in sys.stdin.buffer:
         line = data.decode(errors="replace").rstrip()
-        result = RESULT.match(line)
-        if result:
-            counts[result[1]] += 1
-        if result[1] == "Failed" if result else not NOISE.match(line):
+        if result := RESULT.match(line):
+            outcome = result[1]
+            counts[outcome] += 1
+        elif line:
+            last_lines.append(line)
+        is_successful |= line == "Test Run Successful."
+        if outcome == "Failed":
             print(line, flush=True)
     finished.set()
     reporter.join()
     report()
+    if not is_successful and not counts["Failed"]:
+        print("\n".join(last_lines))
 
 
 if __name__ == "__main__":

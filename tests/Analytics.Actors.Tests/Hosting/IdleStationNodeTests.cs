@@ -9,7 +9,6 @@ namespace Analytics.Actors.Tests.Hosting;
 /// Tests that a complete node closes the periods and event-time windows of a station that has stopped sending. The timers wait for the log end offsets,
 /// which only the host can supply.
 /// </summary>
-[Trait("Tier", "Full")]
 public sealed class IdleStationNodeTests : IDisposable
 {
     private const string Grid = """

@@ -70,7 +70,6 @@ public sealed class ClusterNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
     public async Task A_node_that_is_declared_down_stops_says_who_did_it_and_its_shards_run_elsewhere()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
