@@ -23,10 +23,10 @@ public class DemoOnKafkaTests
             DemoReports.CheckPassed(
                 await DemoReports.RunAsync(folder, 0, "--bootstrap", kafka.Bootstrap, "--duration", "12s", "--stations", "50", "--rate", "200"));
             using var admin = new KafkaAdmin(kafka.Bootstrap);
-            var topics = admin.Topics().Keys.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal)).ToHashSet();
-            if (run == 1) left = topics;
-            topics.ShouldBe(left, ignoreOrder: true);
-            topics.ShouldNotContain(topic => topic.StartsWith("demo-", StringComparison.Ordinal));
+            HashSet<string> Topics() => [.. admin.Topics().Keys.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal))];
+            if (run == 1) left = [.. Topics().Where(topic => !topic.StartsWith("demo-", StringComparison.Ordinal))];
+            // Brokers delete topics in the background.
+            await Wait.UntilAsync(() => Topics().IsSubsetOf(left), TimeSpan.FromSeconds(180), () => $"the demo's topics are gone: {string.Join(", ", Topics())}");
         }
     }
 }

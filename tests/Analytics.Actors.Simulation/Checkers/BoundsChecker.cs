@@ -44,6 +44,8 @@ internal sealed class BoundsChecker(Cluster cluster)
             return;
         }
 
+        // A full shard gets one run to wait with, and the fetch may read through the positions of the other shards to reach that run.
+        if (readers.Exists(shard => shard.PositionOf(run.Partition) >= run.From)) return;
         // A shard that refills its freed capacity at once is always full, so the count restarts when a shard advances.
         var progress = readers.Sum(shard => shard.PositionOf(run.Partition) ?? 0);
         var (count, lastMs, earlierProgress) = readWhileFull.GetValueOrDefault(key);
