@@ -94,7 +94,7 @@ simulator_and_python() {
     step seeds "simulator: 300 seeds" "${simulator[@]}" --seeds 300
     step bugs "simulator: all planted bugs" "${simulator[@]}" --bugs
   else
-    step seeds "simulator: 30 seeds" "${simulator[@]}" --seeds 30
+    step seeds "simulator: 12 seeds" "${simulator[@]}" --seeds 12
     step bugs "simulator: five planted bugs" "${simulator[@]}" --bugs 5
   fi
 }

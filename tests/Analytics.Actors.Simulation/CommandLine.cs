@@ -124,7 +124,7 @@ internal static class CommandLine
             hunted = Enumerable.Range(0, count).Select(index => all[(index * all.Count / count + options.Sample % all.Count) % all.Count]).ToList();
         }
 
-        var most = options.HasSeeds ? options.Seeds : 2_000;
+        var most = options.HasSeeds ? options.Seeds : 6_000;
         var needed = new int?[hunted.Count];
         var next = -1;
         Parallel.For(0, Environment.ProcessorCount, _ =>

@@ -14,6 +14,7 @@ public class CompletionTests
     [InlineData("analytics dead-letters list --state re", "replayed")]
     [InlineData("analytics send SCHEDULE-CAR-P", "SCHEDULE-CAR-PRICE")]
     [InlineData("analytics results load", "load_prediction")]
+    [Trait("Tier", "Full")]
     public async Task The_next_word_is_completed(string line, string words)
     {
         // What bash sets before it calls the function.

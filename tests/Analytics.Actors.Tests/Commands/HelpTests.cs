@@ -15,6 +15,7 @@ public class HelpTests
         new(Below(CommandRoot.Root(CliContext.Default, Workbench.Commands)).Select(command => string.Join(' ', HelpText.Names(command))));
 
     [Theory, MemberData(nameof(Commands))]
+    [Trait("Tier", "Full")]
     public async Task No_line_of_a_verbs_help_is_wider_than_a_terminal(string verb)
     {
         var run = await CommandRun.InWorkshopAsync([.. verb.Split(' '), "--help"]);

@@ -252,6 +252,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Every_node_of_the_shipped_files_may_be_wrong_without_an_exception()
     {
         using var folder = new ConfigurationFolder();

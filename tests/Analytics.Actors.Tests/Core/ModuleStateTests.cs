@@ -63,6 +63,7 @@ public class ModuleStateTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Each_call_counts_once_wherever_the_process_crashes()
     {
         for (var step = 1; step <= 90; step++)

@@ -7,6 +7,7 @@ using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tests.Demo;
 
+[Trait("Tier", "Full")]
 public class DemoLedgerTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using Analytics.Actors.Tool.Demo.Fleet;
 namespace Analytics.Actors.Tests.Demo;
 
 /// <summary>Checks the fleet's hand-written expectations for its records against the core with the default pipeline.</summary>
+[Trait("Tier", "Full")]
 public class ExpectationAgreementTests
 {
     private const long StartMs = 1_763_000_000_000;

@@ -6,6 +6,7 @@ using Analytics.Actors.Tool.Demo.Fleet;
 
 namespace Analytics.Actors.Tests.Demo;
 
+[Trait("Tier", "Full")]
 public class StationFleetTests
 {
     // 2025-11-13 02:13:20 UTC, a Thursday morning in Shenzhen.

@@ -96,6 +96,7 @@ public sealed class ExportCommandTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Parquet_has_the_values_of_JSON_Lines_when_fields_appear_late_and_change_type()
     {
         List<string> records = [.. Enumerable.Range(0, 1_100).Select(hour => Load(hour, "s1")), Site(1_100, "s1", "7"), Load(1_100, "s1", hasGuns: true)];

@@ -30,6 +30,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [InlineData("def handler(failed, missing, other=5): return {'all': [failed, len(missing), other]}", """{"all":["T:0:7",1,5]}""")]
     [InlineData("import dataclasses\n@dataclasses.dataclass\nclass Sum:\n    kw: float\ndef handler(b, r): return Sum(float('nan'))", """{"kw":null}""")]
     [InlineData("def handler(b, r): pass", "")]
+    [Trait("Tier", "Full")]
     public async Task A_Python_handler_receives_the_parameters_that_it_declares(string code, string expected)
     {
         folder.Write("h.py", code);
@@ -41,6 +42,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [InlineData("def handler(batch_id, results, state): pass", "Its other parameters can be failed, missing, revision")]
     [InlineData("def upload(batch_id, results): pass", "h has no attribute handler. Available functions: upload")]
     [InlineData("def handler(batch_id, results)", "SyntaxError")]
+    [Trait("Tier", "Full")]
     public async Task A_handler_that_cannot_be_called_is_refused(string code, string problem)
     {
         folder.Write("h.py", code);

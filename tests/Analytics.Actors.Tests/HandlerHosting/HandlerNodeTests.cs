@@ -120,6 +120,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     [Theory]
     [InlineData("\"python:upload:absent\"", "upload has no attribute absent")]
     [InlineData("true", "no batch handler is registered")]
+    [Trait("Tier", "Full")]
     public async Task Config_apply_refuses_a_handler_that_cannot_run(string handler, string reason)
     {
         await cluster.StartNodeAsync();

@@ -5,6 +5,7 @@ using Analytics.Actors.Node.Tuning;
 namespace Analytics.Actors.Tests.Hosting;
 
 /// <summary>Checks that a large heap is collapsed into huge pages if the operating system leaves that to the process.</summary>
+[Trait("Tier", "Full")]
 public class HugePagesTests
 {
     private const int Megabyte = 1024 * 1024;

@@ -77,6 +77,7 @@ public sealed class KeyedNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task A_topic_with_another_number_of_partitions_is_not_read_and_all_else_goes_on()
     {
         var topics = Topics();

@@ -16,6 +16,7 @@ public sealed class OcppSessionProperties
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Generated_sessions_give_the_same_views_in_any_order_with_repeats_and_restarts()
     {
         for (var round = 0; round < 90; round++)

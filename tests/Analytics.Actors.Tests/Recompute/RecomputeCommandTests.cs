@@ -144,6 +144,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("examples.jsonl")]
     [InlineData("examples.parquet")]
+    [Trait("Tier", "Full")]
     public async Task Export_rebuilds_the_private_state_of_a_dependency(string name)
     {
         var run = await cluster.RunAsync("export", "--module", "after", "--since", Time(3), "--out", cluster.PathOf(name));

@@ -11,6 +11,7 @@ public class RelayClusterTests
     private static readonly string[] Relaying = [ClusterSystem.ShardRole, ClusterSystem.RelayRole];
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Only_members_with_both_roles_are_listed_and_they_stream_over_TLS()
     {
         await using var members = new Members();

@@ -9,6 +9,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// Injects server and network failures at each step of a commit. The reported outcome must match the database or be "unknown". After an unknown
 /// outcome, a takeover reads the actual state.
 /// </summary>
+[Trait("Tier", "Full")]
 public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IAsyncLifetime
 {
     // As it ends on the wire; every transaction begins with READ COMMITTED.

@@ -60,6 +60,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(FourthKilled)]
     [InlineData(FourthStoppedOnServer)]
     [InlineData(FourthKilledOnServer)]
+    [Trait("Tier", "Full")]
     public async Task Everything_in_it_is_there(string name)
     {
         using var released = new ReleasedStore(name, server);

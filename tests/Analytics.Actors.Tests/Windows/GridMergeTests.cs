@@ -198,6 +198,7 @@ public class GridMergeTests
 
     /// <summary>Against a table from which each record first takes what lies between its first hour and its last.</summary>
     [Fact]
+    [Trait("Tier", "Full")]
     public void Rows_that_replace_take_the_place_of_what_lay_between_them()
     {
         var row = from hour in Gen.Choose(0, 9)

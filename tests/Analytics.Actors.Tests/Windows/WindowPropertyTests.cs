@@ -80,6 +80,7 @@ public class WindowPropertyTests
         }).Check(TestSeed.Config);
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void The_order_of_independent_stations_does_not_matter() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps =>
         {

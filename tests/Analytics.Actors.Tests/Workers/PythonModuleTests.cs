@@ -110,6 +110,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("raise ValueError('two\\nlines')", "ValueError: two lines (m.py:2, in f)")]
     [InlineData("a = []; a.append(a); return {'a': a}", "ValueError: a is nested more than 64 levels deep")]
     [InlineData("import sys; sys.setrecursionlimit(10 ** 7); a = {}; a['a'] = a; return a", "ValueError: a is nested more than 64 levels deep")]
+    [Trait("Tier", "Full")]
     public async Task What_goes_wrong_in_a_call_is_one_line_with_the_users_own_place(string body, string expected)
     {
         var module = Load($"def f(station_id, module_input):\n    {body}\n");

@@ -41,6 +41,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public async Task Each_result_is_stored_once_in_any_order_of_delivery()
     {
         var random = new Random(43);
