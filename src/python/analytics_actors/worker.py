@@ -131,10 +131,10 @@ class Threads:
             try:
                 kind, reply = encode_reply(call(payload, state))
             except BaseException as failure:
-                write(ERROR, number, describe(failure, self._folders), clock() - begun)
-            else:
-                write(kind, number, reply, clock() - begun)
+                kind, reply = ERROR, describe(failure, self._folders)
+            # The node may close the channel as soon as it has the reply. A call that still counted would skip the exit handlers.
             self.running -= 1
+            write(kind, number, reply, clock() - begun)
 
 
 class Coroutines:
