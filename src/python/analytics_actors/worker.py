@@ -184,10 +184,10 @@ class Coroutines:
         try:
             kind, reply = encode_reply(await self._call(payload, state))
         except BaseException as failure:
-            self._channel.write(ERROR, number, describe(failure, self._folders), time.perf_counter() - begun)
-        else:
-            self._channel.write(kind, number, reply, time.perf_counter() - begun)
+            kind, reply = ERROR, describe(failure, self._folders)
+        # As in Threads, the call must stop counting as running before its reply.
         del self._tasks[number]
+        self._channel.write(kind, number, reply, time.perf_counter() - begun)
         self._next()
 
 

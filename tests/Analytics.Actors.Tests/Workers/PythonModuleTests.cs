@@ -343,6 +343,29 @@ public sealed class PythonModuleTests : IAsyncLifetime
         foreach (var id in ids) Directory.Exists($"/proc/{id}").ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData("def")]
+    [InlineData("async def")]
+    [Trait("Tier", "Full")]
+    public async Task Exit_handlers_run_if_the_channel_closes_right_after_a_reply(string keyword)
+    {
+        // The thread that writes the reply never continues, so the node always closes the channel first.
+        var module = Load($$"""
+            import atexit, os, pathlib, threading
+            atexit.register(lambda: pathlib.Path(__file__).with_name('ended').touch())
+            write = os.write
+            def write_and_block(descriptor, data):
+                write(descriptor, data)
+                threading.Event().wait()
+            {{keyword}} f(a, b):
+                os.write = write_and_block
+                return {}
+            """);
+        await CallAsync(module);
+        await module.DisposeAsync();
+        File.Exists(Path.Combine(folder, "ended")).ShouldBeTrue();
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
