@@ -268,8 +268,9 @@ internal sealed record PartitionRow(TopicPartition Partition, int PartitionCount
     /// </summary>
     public long WarmUntil => GapFrom < 0 && GapReason.Length == 0 ? GapTo : -1;
 
-    /// <summary>Returns the row of a first opening that reads warm history from <paramref name="begin"/> up to <see cref="Next"/>.</summary>
-    public PartitionRow WithHistory(long begin) => begin < Next ? this with { Next = begin, GapFrom = -1, GapTo = Next, GapReason = "", GapAtMs = -1 } : this;
+    /// <summary>Returns the row of a first opening that reads warm records from <paramref name="begin"/> up to <see cref="Next"/>.</summary>
+    public PartitionRow WithWarmRecords(long begin) =>
+        begin < Next ? this with { Next = begin, GapFrom = -1, GapTo = Next, GapReason = "", GapAtMs = -1 } : this;
 
     /// <summary>Returns the row with another position in the same incarnation, and clears the seek request.</summary>
     public PartitionRow At(PartitionPosition position) =>

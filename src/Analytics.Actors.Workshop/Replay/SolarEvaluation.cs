@@ -11,7 +11,7 @@ internal static class SolarEvaluation
 {
     public const string ModuleName = "pv_prediction";
 
-    private const int HistoryDays = 40, MedianDays = 14;
+    private const int InputDays = 40, MedianDays = 14;
 
     private static readonly string[] Methods =
         [ModuleName, "power by irradiance, median of 14 days", "same hour, median of 14 days", "same hour of the day before"];
@@ -69,7 +69,7 @@ internal static class SolarEvaluation
     internal static JsonObject Input(Dictionary<DateTime, SolarHour> hours, DateTime now, int plants = 1)
     {
         JsonArray List(int until, Func<SolarHour, double?> value) =>
-            [.. Enumerable.Range(-HistoryDays * 24, HistoryDays * 24 + until).Select(hour =>
+            [.. Enumerable.Range(-InputDays * 24, InputDays * 24 + until).Select(hour =>
                 hours.GetValueOrDefault(now.AddHours(hour)) is { } measured ? (JsonNode?)value(measured) : null)];
         return new JsonObject
         {

@@ -3,7 +3,9 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Tool.Cli.Models;
+using Analytics.Actors.Tool.Cli.Authoring;
+using Analytics.Actors.Tool.Cli.Offline;
+using Analytics.Actors.Tool.Cli.Recompute;
 using Analytics.Actors.Tool.Cli.Topics;
 
 namespace Analytics.Actors.Integration.Kafka;
@@ -48,7 +50,7 @@ public sealed class RecomputeOnKafkaTests(SharedKafka kafka)
         async Task<(long FirstOffset, string Warning)> ReadAsync()
         {
             using var error = new StringWriter();
-            var history = await new KafkaHistory(Target, nowMs, error).OpenAsync(Pipeline, nowMs - 10 * HourMs, null, new HashSet<string>(), default);
+            var history = await new KafkaRecordSource(Target, nowMs, error).OpenAsync(Pipeline, nowMs - 10 * HourMs, null, new HashSet<string>(), default);
             return (history.Lines.First().Offset!.Value, error.ToString());
         }
     }

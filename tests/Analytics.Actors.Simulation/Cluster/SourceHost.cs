@@ -173,7 +173,7 @@ internal sealed class SourceHost
         {
             IncarnationDecision.Continue(var same) => same,
             IncarnationDecision.First(_, var incarnation) when cluster.Bug.Workload == WorkloadKind.Warm =>
-                (state with { Incarnation = incarnation, Next = facts.Log.High, TopicId = facts.TopicId }).WithHistory(facts.Log.Low),
+                (state with { Incarnation = incarnation, Next = facts.Log.High, TopicId = facts.TopicId }).WithWarmRecords(facts.Log.Low),
             IncarnationDecision.First(_, var incarnation) => state with { Incarnation = incarnation, Next = facts.Log.Low, TopicId = facts.TopicId },
             IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) => state with
             {

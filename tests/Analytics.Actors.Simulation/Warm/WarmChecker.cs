@@ -52,7 +52,7 @@ internal sealed partial class WarmChecker(Cluster cluster, WarmWorkload workload
         }
 
         var inputs = InputsOf("each", station);
-        if (inputs.SelectMany(input => ofEach.Where(IsHistory).Except(input)).FirstOrDefault() is { } lacking)
+        if (inputs.SelectMany(input => ofEach.Where(IsBeforeBoundary).Except(input)).FirstOrDefault() is { } lacking)
             report(new Finding($"a call for {station} did not see {lacking.Name} of the history of {lacking.Partition}", station));
         if (!inputs.Exists(input => input.Count == ofEach.Count && !ofEach.Except(input).Any()))
             report(new Finding($"no call for {station} saw each of its {ofEach.Count} records once", station));
@@ -76,7 +76,7 @@ internal sealed partial class WarmChecker(Cluster cluster, WarmWorkload workload
     private List<WarmRecord> RecordsIn(string text) =>
         [.. Names.Matches(text).Select(name => workload.Records[int.Parse(name.Groups[1].ValueSpan, provider: null)])];
 
-    private bool IsHistory(WarmRecord record) => record.Offset < boundaries[record.Partition];
+    private bool IsBeforeBoundary(WarmRecord record) => record.Offset < boundaries[record.Partition];
 
-    private bool IsLive(WarmRecord record) => !record.HasHeader && !IsHistory(record);
+    private bool IsLive(WarmRecord record) => !record.HasHeader && !IsBeforeBoundary(record);
 }

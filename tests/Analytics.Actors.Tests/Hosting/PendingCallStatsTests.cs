@@ -13,7 +13,7 @@ public class PendingCallStatsTests
     public void What_is_owed_is_told_with_its_age_and_when_it_will_be_done()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 3 }).Hold("m");
-        var hour = new HourHistory();
+        var hour = new RecentActivity();
         PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(0, null, 0));
         for (var number = 0; number < 2; number++) node.Produce(Meters, Values(number, "S1", "S2", "S3"));
         node.Advance(90_000);
@@ -30,7 +30,7 @@ public class PendingCallStatsTests
     [Fact]
     public void Answers_a_second_are_those_of_the_last_minute()
     {
-        var hour = new HourHistory();
+        var hour = new RecentActivity();
         for (var second = 0; second < 10; second++) Answer(hour, StartMs + second * 1_000);
         hour.OutcomesPerSecond(StartMs + 10_000).ShouldBe(1);
         hour.OutcomesPerSecond(StartMs + 40_000).ShouldBe(0.25);
@@ -40,34 +40,34 @@ public class PendingCallStatsTests
     [Fact]
     public void An_hour_is_told_step_by_step_and_what_is_older_is_gone()
     {
-        var hour = new HourHistory();
-        var begin = StartMs / HourHistory.StepMs * HourHistory.StepMs;
+        var hour = new RecentActivity();
+        var begin = StartMs / RecentActivity.StepMs * RecentActivity.StepMs;
         hour.Fetched(begin, 5);
         hour.Fetched(begin + 1_000, 2);
         hour.DeadLettered(begin + 2_000);
-        hour.Add(begin + 3_000, default(HistoryBucket).WithCall(CallOutcomeKind.Error, isFinal: false, 10));
-        hour.Add(begin + 4_000, default(HistoryBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 30));
-        hour.Add(begin + 5_000, default(HistoryBucket).WithCall(CallOutcomeKind.Nothing, isFinal: true, 20));
+        hour.Add(begin + 3_000, default(ActivityBucket).WithCall(CallOutcomeKind.Error, isFinal: false, 10));
+        hour.Add(begin + 4_000, default(ActivityBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 30));
+        hour.Add(begin + 5_000, default(ActivityBucket).WithCall(CallOutcomeKind.Nothing, isFinal: true, 20));
         hour.Fetched(begin + 600_000, 1);
-        var first = new HistoryBucket(begin, 7, 2, 1, 1, 1, 50, 30);
-        var second = new HistoryBucket(begin + 600_000, 1, 0, 0, 0, 0, 0, 0);
+        var first = new ActivityBucket(begin, 7, 2, 1, 1, 1, 50, 30);
+        var second = new ActivityBucket(begin + 600_000, 1, 0, 0, 0, 0, 0, 0);
         hour.Take(begin + 600_000).ShouldBe([first, second]);
         hour.Take(begin + 3_599_999).ShouldBe([first, second]);
         hour.Take(begin + 3_600_000).ShouldBe([second]);
         // Its place is taken by the step an hour later.
         hour.Fetched(begin + 3_600_000, 3);
-        hour.Take(begin + 3_600_000).ShouldBe([second, new HistoryBucket(begin + 3_600_000, 3, 0, 0, 0, 0, 0, 0)]);
+        hour.Take(begin + 3_600_000).ShouldBe([second, new ActivityBucket(begin + 3_600_000, 3, 0, 0, 0, 0, 0, 0)]);
     }
 
     [Fact]
     public void Silence_is_told_where_it_is_much_longer_than_the_pauses_before()
     {
-        var hour = new HourHistory();
-        var begin = StartMs / HourHistory.StepMs * HourHistory.StepMs;
+        var hour = new RecentActivity();
+        var begin = StartMs / RecentActivity.StepMs * RecentActivity.StepMs;
         hour.SilentSince(begin).ShouldBeNull("nothing has ever come");
         // Every two minutes: then three of them without a record are no sign yet.
         for (var minute = 0; minute < 12; minute += 2) hour.Fetched(begin + minute * 60_000, 1);
-        var lastMs = begin + 10 * 60_000 + HourHistory.StepMs;
+        var lastMs = begin + 10 * 60_000 + RecentActivity.StepMs;
         hour.SilentSince(lastMs + 5 * 60_000).ShouldBeNull();
         hour.SilentSince(lastMs + 7 * 60_000).ShouldBe(lastMs);
         // A record ends it.
@@ -75,5 +75,5 @@ public class PendingCallStatsTests
         hour.SilentSince(lastMs + 8 * 60_000).ShouldBeNull();
     }
 
-    private static void Answer(HourHistory hour, long atMs) => hour.Add(atMs, default(HistoryBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 0));
+    private static void Answer(RecentActivity hour, long atMs) => hour.Add(atMs, default(ActivityBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 0));
 }

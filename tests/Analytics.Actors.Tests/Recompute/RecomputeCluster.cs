@@ -9,7 +9,7 @@ using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Models;
+using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Cli.Topics;
 
 namespace Analytics.Actors.Tests.Recompute;

@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Http;
-using Analytics.Actors.Tool.Cli.Models;
+using Analytics.Actors.Tool.Cli.Recompute;
 
 namespace Analytics.Actors.Tests.Recompute;
 

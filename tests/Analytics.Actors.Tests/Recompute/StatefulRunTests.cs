@@ -4,7 +4,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Models;
+using Analytics.Actors.Tool.Cli.Offline;
 
 namespace Analytics.Actors.Tests.Recompute;
 
@@ -28,7 +28,7 @@ public sealed class StatefulRunTests
         error.ToString().TrimEnd().Split('\n')[^1].ShouldStartWith(lastLine);
     }
 
-    private static RecordHistory From(int first) => new(
+    private static PastRecords From(int first) => new(
         PipelineFiles.Valid("""{ "topics": { "T": {} }, "modules": { "m": { "topics": ["T"] } } }"""), CodeOptions.Beside("pipeline.json"),
         Enumerable.Range(first, RecordCount - first).Select(hour => new RecordedLine(0, "T", Encoding.UTF8.GetBytes($$"""{"stationId":"S1","kw":{{hour}}}"""))
         {

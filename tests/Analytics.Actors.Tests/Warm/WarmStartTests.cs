@@ -111,7 +111,7 @@ public sealed class WarmStartTests : IDisposable
         await using var store = new SqliteCheckpointStore(Path.Combine(folder.FullName, "race.db"));
         await store.OpenAsync("g", 1, default);
         var row = new PartitionRow(new TopicPartition(Meters, 0), 1, 0);
-        var (first, second) = ((row with { Next = 10 }).WithHistory(2), (row with { Next = 12 }).WithHistory(2));
+        var (first, second) = ((row with { Next = 10 }).WithWarmRecords(2), (row with { Next = 12 }).WithWarmRecords(2));
         await store.UpdateSourcesAsync([first], default);
         second.MayReplace(first).ShouldBeFalse();
         (await store.UpdateSourcesAsync([second], default)).ShouldHaveSingleItem().WarmUntil.ShouldBe(10);

@@ -373,7 +373,7 @@ internal sealed class SourceOpener : IAsyncDisposable
                 // Retention may have removed records while the partition was waiting to be opened.
                 if (first < facts.Log.Low) return await KeepAsync(begun, facts).ConfigureAwait(false);
                 var warmMs = topics.GetValueOrDefault(row.Partition.Topic)?.WarmMs ?? 0;
-                return new ResumePoint(await warmStart.AddHistoryAsync(begun, at, start?.AtMs, warmMs, facts.Log).ConfigureAwait(false), facts);
+                return new ResumePoint(await warmStart.AddWarmRecordsAsync(begun, at, start?.AtMs, warmMs, facts.Log).ConfigureAwait(false), facts);
             case IncarnationDecision.Restart(var reason, var from, var begin, var incarnation) decided:
                 if (decided.NewerThanMs is { } last and >= 0
                     && await lookup.FindTimeAsync(row.Partition, RecordTimestamp.Read(last) + 1).ConfigureAwait(false) is { IsExact: true } newer)

@@ -16,7 +16,7 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
 
     /// <summary>Moves the start of a new row back by the topic's <c>warm</c> duration. The original start becomes the end of the history.</summary>
     /// <param name="beganMs">When the cluster began to consume the topic, or null for now.</param>
-    public async Task<PartitionRow> AddHistoryAsync(PartitionRow row, StartPosition start, long? beganMs, long warmMs, LogRange log)
+    public async Task<PartitionRow> AddWarmRecordsAsync(PartitionRow row, StartPosition start, long? beganMs, long warmMs, LogRange log)
     {
         if (warmMs == 0 || start.Kind == StartKind.Earliest || row.Next <= log.Low) return row;
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -42,7 +42,7 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
         if (checkedForCompaction.Add(row.Partition.Topic)
             && await lookup.CompactionWarningAsync(row.Partition.Topic, nowMs - fromMs).ConfigureAwait(false) is { } warning)
             observer.Warn($"The warm history may be incomplete. {warning}");
-        return row.WithHistory(from);
+        return row.WithWarmRecords(from);
     }
 
     /// <summary>Logs the history that remains in an opened partition, and warns if retention has shortened it.</summary>

@@ -78,7 +78,7 @@ internal sealed class NodeObserver : IDisposable
 
     public RecentProblems Problems { get; } = new();
 
-    public HourHistory LastHour { get; } = new();
+    public RecentActivity LastHour { get; } = new();
 
     /// <summary>Failed calls, dead letters and record warnings (see <see cref="WindowWarnings"/>) per station.</summary>
     public StationIssues Issues { get; }
@@ -99,7 +99,7 @@ internal sealed class NodeObserver : IDisposable
     public void OnEvents(IReadOnlyList<ShardEvent> events, long nowMs)
     {
         // Frequent counts are summed here, so that the executors update the shared totals only once per call of this method.
-        var (calls, outcomes) = (default(HistoryBucket), 0);
+        var (calls, outcomes) = (default(ActivityBucket), 0);
         foreach (var happened in events)
         {
             switch (happened)

@@ -11,7 +11,7 @@ internal readonly record struct PendingCallStats(int Count, double? OldestSecond
     /// <summary>Runs on the thread of the shard's executor.</summary>
     public static (int Count, long? OldestMs) Sample(Shard shard) => (shard.Calls.PendingCount, shard.Calls.OldestPendingMs);
 
-    public static PendingCallStats Of(IReadOnlyList<(int Count, long? OldestMs)> shards, HourHistory hour, long nowMs)
+    public static PendingCallStats Of(IReadOnlyList<(int Count, long? OldestMs)> shards, RecentActivity hour, long nowMs)
     {
         var (count, pace) = (shards.Sum(shard => shard.Count), hour.OutcomesPerSecond(nowMs));
         return new PendingCallStats(count, (nowMs - shards.Min(shard => shard.OldestMs)) / 1000.0,

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
 
-/// <summary>The overview routes for operators: status, history and log of the nodes, and the cluster's node list and events from the store.</summary>
+/// <summary>The overview routes for operators: status, activity and log of the nodes, and the cluster's node list and events from the store.</summary>
 internal static class OverviewApi
 {
     public static void MapCluster(IEndpointRouteBuilder routes, IClusterAccess node)
@@ -29,7 +29,7 @@ internal static class OverviewApi
             picture.Received.SelectMany(ClusterMerge.Take).Concat(picture.Silent.Select(row =>
                 ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["version"] = row.Entry.Version }, row.Entry.Node, row.AgeMs / 1000.0))),
             "node"));
-        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(History(node)), (picture, _) => ClusterMerge.History(picture));
+        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (picture, _) => ClusterMerge.Activity(picture));
         cluster.Get("/api/v1/log", request => Task.FromResult<JsonNode>(Log(node, request)), (picture, request) =>
             ClusterMerge.Last(ClusterMerge.List(picture, "number", "node"), JsonResponses.Limit(request, 200)));
     }
@@ -134,7 +134,7 @@ internal static class OverviewApi
     }
 
     /// <summary>The steps of the last hour in which something happened, the oldest first.</summary>
-    public static JsonArray History(INodeInfo node) => new([.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step =>
+    public static JsonArray Activity(INodeInfo node) => new([.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step =>
         (JsonNode)new JsonObject
         {
             ["time"] = step.StartMs,

@@ -80,7 +80,7 @@ internal static class ClusterMerge
     }
 
     /// <summary>The sums of all nodes, step by step; of the longest wait the longest.</summary>
-    public static JsonArray History(ClusterResponses picture)
+    public static JsonArray Activity(ClusterResponses picture)
     {
         var steps = new SortedDictionary<decimal, JsonObject>();
         foreach (var line in picture.Received.SelectMany(Take))

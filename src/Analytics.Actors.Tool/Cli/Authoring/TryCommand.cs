@@ -11,7 +11,7 @@ using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Models;
+using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.RecordFiles;
@@ -57,7 +57,7 @@ internal sealed class TryCommand
     private readonly KafkaTarget.Options kafka;
 
     // Standard input can be read once.
-    private RecordHistory? piped;
+    private PastRecords? piped;
 
     public TryCommand(CliContext desk)
     {
@@ -141,7 +141,7 @@ internal sealed class TryCommand
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
         var nowMs = desk.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var log = target is null ? null : new KafkaHistory(target, nowMs, error);
+        var log = target is null ? null : new KafkaRecordSource(target, nowMs, error);
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
             throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
@@ -155,7 +155,7 @@ internal sealed class TryCommand
             ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
         ModuleInput? given = null;
         HashSet<string> stateful = [];
-        RecordHistory? recorded = null;
+        PastRecords? recorded = null;
         var isPast = isRecorded || log is not null;
         var selected = parse.GetValue(station) is { } typed ? StationIds.InCase(typed, configured.IdCase) : null;
         var batch = parse.GetValue(at) is not { } batchId ? null
@@ -197,11 +197,11 @@ internal sealed class TryCommand
 
         async Task RebuildAsync()
         {
-            var history = log is null ? recorded ??= OpenFiles(parse, configured, options.Code, cancellation)
+            var past = log is null ? recorded ??= OpenFiles(parse, configured, options.Code, cancellation)
                 : await log.OpenAsync(configured, batch!.TimeMs, null, stateful, cancellation).ConfigureAwait(false);
             var fromMs = batch?.TimeMs ?? long.MinValue;
             var calls = new PastCalls(configured, modules.ByName, stateful, selected, cancellation) { FromMs = fromMs };
-            given = new PastInput(configured, configured.Modules[wanted], selected, batch, calls).Find(history, error, cancellation);
+            given = new PastInput(configured, configured.Modules[wanted], selected, batch, calls).Find(past, error, cancellation);
         }
     }
 
@@ -216,13 +216,13 @@ internal sealed class TryCommand
             : $"{records} --station {id} | analytics modules try {module} --records -";
     }
 
-    private RecordHistory OpenFiles(ParseResult parse, PipelineConfiguration configured, CodeOptions code, CancellationToken cancellation)
+    private PastRecords OpenFiles(ParseResult parse, PipelineConfiguration configured, CodeOptions code, CancellationToken cancellation)
     {
         var files = parse.GetValue(records)!;
-        var history = piped
-            ?? FileHistory.Open(configured, code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
-        if (files.Any(entry => RecordInput.Split(entry).Path == "-")) piped = history;
-        return history with { Pipeline = configured };
+        var past = piped
+            ?? FileRecordSource.Open(configured, code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
+        if (files.Any(entry => RecordInput.Split(entry).Path == "-")) piped = past;
+        return past with { Pipeline = configured };
     }
 
     // Returns the exit code, or null if the view stops at a private state and the call has returned one.

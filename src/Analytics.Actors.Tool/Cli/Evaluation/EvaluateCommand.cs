@@ -2,7 +2,7 @@ using System.CommandLine;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
-using Analytics.Actors.Tool.Cli.Models;
+using Analytics.Actors.Tool.Cli.Offline;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
@@ -41,10 +41,10 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
     public Command Command()
     {
         var command = new Command("evaluate", "Backtest forecast modules on past records, and compare them with \"same time yesterday\".") { modules };
-        var history = new HistoryOptions(command);
+        var source = new PastRecordOptions(command);
         foreach (var option in (Option[])[every, stations, json, report, data, page]) command.Add(option);
         command.SetAction((parse, cancellation) =>
-            parse.GetValue(data) is { } directory ? EvaluateDataSetsAsync(parse, directory, cancellation) : BacktestAsync(parse, history, cancellation));
+            parse.GetValue(data) is { } directory ? EvaluateDataSetsAsync(parse, directory, cancellation) : BacktestAsync(parse, source, cancellation));
         HelpWithExamples.AddTo(command, """
             The command reports MAE, WAPE and bias overall, by lead time and by station. A module must declare "forecast" in the pipeline.
 
@@ -74,7 +74,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         return evaluateDataSets(request, parse.InvocationConfiguration, cancellation);
     }
 
-    private async Task<int> BacktestAsync(ParseResult parse, HistoryOptions source, CancellationToken cancellation)
+    private async Task<int> BacktestAsync(ParseResult parse, PastRecordOptions source, CancellationToken cancellation)
     {
         List<string> names = [.. (parse.GetValue(modules) ?? []).Distinct()];
         if (parse.GetValue(page) is not null) throw new BadArgumentsException("--page requires --data DIR. For the charts of a backtest, pass --report FILE.");
@@ -87,17 +87,17 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         var reportFile = parse.GetValue(report);
         if (reportFile is not null) CheckReportFile(reportFile);
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
-        var history = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
-        foreach (var name in names) CheckModule(history.Pipeline, name);
-        await using var code = LocalModules.Load(history.Pipeline, history.Code, error);
+        var past = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
+        foreach (var name in names) CheckModule(past.Pipeline, name);
+        await using var code = LocalModules.Load(past.Pipeline, past.Code, error);
         var options = new BacktestOptions(names)
         {
-            FromMs = history.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, KeepsSamples = reportFile is not null,
+            FromMs = past.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, KeepsSamples = reportFile is not null,
         };
         // The tables can fill a screen, so the count of dead letters follows them.
         await using var summary = new StringWriter();
-        var backtest = await new StatefulRun(history, error, cancellation) { SummaryOutput = summary }
-            .RunAsync(() => new Backtest(history.Pipeline, code.ByName, options, cancellation)).ConfigureAwait(false);
+        var backtest = await new StatefulRun(past, error, cancellation) { SummaryOutput = summary }
+            .RunAsync(() => new Backtest(past.Pipeline, code.ByName, options, cancellation)).ConfigureAwait(false);
         backtest.Finish();
 
         var results = backtest.Modules;

@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
-/// <summary>Sums the scores of one module overall, by lead time, by station and over time. Its size does not depend on the length of the history.</summary>
+/// <summary>Sums the scores of one module overall, by lead time, by station and over time. Its size does not depend on the number of records.</summary>
 internal sealed class ScoreBreakdown(int horizon, long periodMs)
 {
     public const int TimeBucketsMax = 120;
@@ -25,7 +25,7 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
 
     public int StationCount => byStation.Count;
 
-    /// <summary>The length of the intervals of <see cref="OverTime"/>. It grows with the history.</summary>
+    /// <summary>The length of the intervals of <see cref="OverTime"/>. It grows with the evaluated time range.</summary>
     public long BucketMs { get; private set; } = periodMs;
 
     /// <summary>The scores by the local time at which their interval starts.</summary>

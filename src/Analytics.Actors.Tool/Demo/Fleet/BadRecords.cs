@@ -106,7 +106,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
     {
         const int rowsAfter = 5;
         payloads.BeginList("realTimeData");
-        payloads.Realtime(station, nowMs - rowsAfter * 3_600_000L, options.HistoryHours - rowsAfter);
+        payloads.Realtime(station, nowMs - rowsAfter * 3_600_000L, options.PushHours - rowsAfter);
         payloads.RealtimeRow(station, nowMs / 3_600_000, "the hour before");
         payloads.Realtime(station, nowMs, rowsAfter);
         payloads.EndList("realTimeData");
@@ -114,7 +114,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
         {
             Bad = BadRecordKind.BadSendTime,
             Events = [new ExpectedEvent(station.Id, 0)],
-            Rejections = [new ExpectedRejection(options.HistoryHours - rowsAfter, "bad-time")],
+            Rejections = [new ExpectedRejection(options.PushHours - rowsAfter, "bad-time")],
         });
     }
 }

@@ -44,5 +44,5 @@ internal sealed record FleetOptions
     public int RealtimeRecordBytesMax { get; init; } = 300_000;
 
     /// <summary>Hours of history in a push.</summary>
-    public int HistoryHours { get; init; } = 168;
+    public int PushHours { get; init; } = 168;
 }

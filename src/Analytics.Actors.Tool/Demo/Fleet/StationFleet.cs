@@ -172,7 +172,7 @@ internal sealed class StationFleet
     }
 
     // An upper bound: the row's fixed members, and per gun its number and two powers.
-    private long RealtimeBytes(SimulatedStation station) => options.HistoryHours * (250L + station.Guns.Count * 19L);
+    private long RealtimeBytes(SimulatedStation station) => options.PushHours * (250L + station.Guns.Count * 19L);
 
     private static SimulatedStation[] Active(SimulatedStation[] group, long nowMs) =>
         Array.TrueForAll(group, station => station.IsActiveAt(nowMs)) ? group : [.. group.Where(station => station.IsActiveAt(nowMs))];
@@ -188,9 +188,9 @@ internal sealed class StationFleet
         var talking = Active(group, dueMs);
         if (talking.Length == 0) return null;
         payloads.BeginList("realTimeData");
-        foreach (var station in talking) payloads.Realtime(station, dueMs, options.HistoryHours);
+        foreach (var station in talking) payloads.Realtime(station, dueMs, options.PushHours);
         payloads.EndList("realTimeData");
-        return new DemoRecord(ScheduleTopics.RealtimeData, null, dueMs, payloads.Take(), OneItemEach(talking, options.HistoryHours));
+        return new DemoRecord(ScheduleTopics.RealtimeData, null, dueMs, payloads.Take(), OneItemEach(talking, options.PushHours));
     }
 
     private DemoRecord? Host(SimulatedStation station, int host, long dueMs) => !station.IsActiveAt(dueMs) ? null : new DemoRecord(

@@ -1,0 +1,149 @@
+using System.CommandLine;
+using System.Globalization;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Tool.Export;
+
+namespace Analytics.Actors.Tool.Cli.Offline;
+
+/// <summary>The <c>export</c> command: writes the inputs that a module would have received for past records, as training examples.</summary>
+internal sealed class ExportCommand
+{
+    private const string StandardOutput = "-";
+
+    private readonly Option<string> module = new("--module") { Description = "Module whose inputs are written.", HelpName = "NAME", Required = true };
+    private readonly Option<string> destination = new("--out")
+    {
+        Description = "A .parquet or .jsonl file, or - for JSON Lines on stdout.",
+        HelpName = "FILE",
+        Required = true,
+    };
+    private readonly Option<TimeSpan?> every = new("--every")
+    {
+        Description = "Keep each station's first input per interval, such as 6h.",
+        HelpName = "TIME",
+        CustomParser = argument => CommandRoot.Duration(argument),
+    };
+
+    public Command Command()
+    {
+        var command = new Command("export", "Write the inputs that a module would have received, with a label if the module declares \"forecast\".")
+        {
+            module, destination, every,
+        };
+        var source = new PastRecordOptions(command);
+        command.SetAction((parse, cancellation) => RunAsync(parse, source, cancellation));
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics export --module load_gbm --records load.csv --out train.parquet
+              analytics export --module load_gbm --since 30d --every 6h --out train.jsonl
+            """);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parse, PastRecordOptions source, CancellationToken cancellation)
+    {
+        var (name, path, error) = (parse.GetValue(module)!, parse.GetValue(destination)!, parse.InvocationConfiguration.Error);
+        var isParquet = IsParquet(path);
+        // An entry of --records is FILE or TOPIC=FILE.
+        var inputs = (parse.GetValue<string[]>("--records") ?? []).SelectMany(entry => entry.Split('=', 2).TakeLast(1).Append(entry));
+        if (path != StandardOutput && inputs.Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(path)))
+            throw new BadArgumentsException($"--out {path}: This file is also the input. Choose another name, so that the records are not overwritten.");
+        using var file = path == StandardOutput ? null : new PendingFile(path);
+        var past = await source.OpenAsync(parse, [name], cancellation).ConfigureAwait(false);
+        var pipeline = past.Pipeline;
+        await using var modules = LocalModules.Load(ExampleCollector.NeedsCode(pipeline, name) ? pipeline : Without(pipeline, name), past.Code, error);
+        var count = 0L;
+        var note = "";
+        var everyMs = (long?)parse.GetValue(every)?.TotalMilliseconds;
+        IExampleWriter? writer = null;
+        FileStream? stream = null;
+        try
+        {
+            var run = new StatefulRun(past, error, cancellation) { CanRepeat = () => file is not null || count == 0 };
+            (await run.RunAsync(Start).ConfigureAwait(false)).Finish();
+            if (count == 0) throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");
+            writer!.Complete();
+            if (writer is ParquetExamples parquet) note = $" Columns with JSON text: {Rendering.Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";
+        }
+        finally
+        {
+            Close();
+        }
+
+        file?.Commit();
+        await error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
+            $"Wrote {count:N0} {(count == 1 ? "example" : "examples")} to {(file is null ? "standard output" : path)}.{note}")).ConfigureAwait(false);
+        return CommandRoot.Done;
+
+        ExampleCollector Start()
+        {
+            Close();
+            count = 0;
+            stream = file is null || isParquet ? null : File.Create(file.TemporaryPath);
+            var arrays = pipeline.Modules[name].Arrays;
+            writer = isParquet ? new ParquetExamples(file!.TemporaryPath, pipeline, pipeline.Modules[name], cancellation)
+                : stream is null ? JsonLinesExamples.To(parse.InvocationConfiguration.Output, arrays) : new JsonLinesExamples(stream.Write, arrays);
+            return new ExampleCollector(pipeline, name, modules.ByName, Write, cancellation) { FromMs = past.FromMs, EveryMs = everyMs };
+        }
+
+        void Write(Example example)
+        {
+            writer!.Write(example);
+            count++;
+        }
+
+        void Close()
+        {
+            writer?.Dispose();
+            stream?.Dispose();
+            (writer, stream) = (null, null);
+        }
+    }
+
+    private static bool IsParquet(string path) => Path.GetExtension(path).ToUpperInvariant() switch
+    {
+        ".PARQUET" or ".PQ" => true,
+        ".JSONL" or ".NDJSON" => false,
+        _ when path == StandardOutput => false,
+        _ => throw new BadArgumentsException($"--out {path}: The file name must end with .parquet or .jsonl. Use - for JSON Lines on standard output."),
+    };
+
+    // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.
+    private static PipelineConfiguration Without(PipelineConfiguration pipeline, string name) => pipeline with
+    {
+        Modules = new OrderedDictionary<string, ModuleConfiguration>(pipeline.Modules, StringComparer.Ordinal)
+        {
+            [name] = pipeline.Modules[name] with { Enabled = false },
+        },
+    };
+
+    /// <summary>An output file that is written under a temporary name, so that a failed run leaves an existing file unchanged.</summary>
+    private sealed class PendingFile : IDisposable
+    {
+        private readonly string path;
+
+        public PendingFile(string path)
+        {
+            this.path = Path.GetFullPath(path);
+            if (Directory.Exists(path)) throw new BadArgumentsException($"--out {path}: This is a directory. Name a file.");
+            var directory = Path.GetDirectoryName(this.path)!;
+            TemporaryPath = Path.Combine(directory, $".export-{Guid.NewGuid():N}.tmp");
+            try
+            {
+                File.Create(TemporaryPath).Dispose();
+            }
+            catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+            {
+                throw new BadArgumentsException($"--out {path}: Cannot create a file in {directory}. Check that the directory exists and is writable.");
+            }
+        }
+
+        public string TemporaryPath { get; }
+
+        public void Commit() => File.Move(TemporaryPath, path, overwrite: true);
+
+        public void Dispose() => File.Delete(TemporaryPath);
+    }
+}

@@ -1,0 +1,23 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Tracing;
+
+namespace Analytics.Actors.Tool.Cli.Offline;
+
+/// <summary>The past records that an offline command runs, from a file or from Kafka.</summary>
+/// <param name="Pipeline">The pipeline, in which only the requested modules and their dependencies are enabled.</param>
+/// <param name="Lines">The records and time steps in processing order. They are read while they are enumerated.</param>
+internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions Code, IEnumerable<RecordedLine> Lines)
+{
+    /// <summary>The name of the records' file, for messages. Null if the records come from Kafka.</summary>
+    public string? File { get; init; }
+
+    /// <summary>The start of the requested time range in Unix milliseconds. Earlier records only fill the windows.</summary>
+    public long FromMs { get; init; } = long.MinValue;
+
+    /// <summary>Returns the fraction of the records that has been read, or null if it is unknown.</summary>
+    public Func<double?> Progress { get; init; } = () => null;
+
+    /// <summary>Opens the source again, from the oldest records for these modules. Null if the source always starts at its oldest record.</summary>
+    public Func<IReadOnlySet<string>, Task<PastRecords>>? ReopenAsync { get; init; }
+}
