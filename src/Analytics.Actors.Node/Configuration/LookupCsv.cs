@@ -14,7 +14,7 @@ internal static partial class LookupCsv
     /// <exception cref="NotReadableException">A line is invalid. The message is a fragment for a configuration problem.</exception>
     public static IEnumerable<(string Device, string Station, int Line)> Read(string text, Action<string>? warn = null)
     {
-        using var rows = Rows(text).GetEnumerator();
+        using var rows = CsvText.Rows(text).GetEnumerator();
         if (!rows.MoveNext()) throw Invalid(1, $"is empty. It must start with the header \"{Header}\"");
         var header = rows.Current.Values;
         var (idColumn, stationColumn) = Columns(header, rows.Current.Line);
@@ -61,28 +61,6 @@ internal static partial class LookupCsv
         return CsvText.IsRounded(id)
             ? throw Invalid(line, $"has the id {id}, which a spreadsheet has rounded. Format the column as text, and enter the ids again")
             : id;
-    }
-
-    private static IEnumerable<CsvRow> Rows(string text)
-    {
-        var first = text.AsSpan().TrimStart(CsvText.Blank);
-        var declared = CsvText.DeclaredSeparator(first[..(first.IndexOfAny('\r', '\n') is >= 0 and var end ? end : first.Length)].ToString());
-        return CsvText.Rows([text], declared ?? Separator(first)).Skip(declared is null ? 0 : 1);
-    }
-
-    // Returns the most frequent separator outside the quotes of the first line.
-    private static char Separator(ReadOnlySpan<char> text)
-    {
-        const string Separators = ",;\t";
-        var (counts, isQuoted) = (new int[Separators.Length], false);
-        foreach (var character in text)
-        {
-            if (character == '"') isQuoted = !isQuoted;
-            else if (!isQuoted && character == '\n') break;
-            else if (!isQuoted && Separators.IndexOf(character, StringComparison.Ordinal) is >= 0 and var index) counts[index]++;
-        }
-
-        return Separators[Array.IndexOf(counts, counts.Max())];
     }
 
     private static NotReadableException Invalid(int line, string rule) => new(line, 1, rule);

@@ -99,25 +99,12 @@ internal sealed class CsvTable : ITable
 
     private IEnumerable<CsvRow> Parse()
     {
-        using var rows = CsvText.Rows(file.Text(TextLimit.Row), separator, headerLine).GetEnumerator();
-        while (MoveNext(rows))
+        var rows = CsvText.Rows(file.Text(TextLimit.Row), separator, headerLine);
+        foreach (var row in CsvText.WithErrors(rows, wrong => new BadArgumentsException($"{Name}:{wrong.Line}: the row {wrong.Message}.")))
         {
-            var row = rows.Current;
             if (row.MayHideRows && !hasWarned) error.WriteLine($"{Name}:{row.Line}: the row {row.Doubt}.");
             hasWarned |= row.MayHideRows;
             yield return row;
-        }
-    }
-
-    private bool MoveNext(IEnumerator<CsvRow> rows)
-    {
-        try
-        {
-            return rows.MoveNext();
-        }
-        catch (NotReadableException wrong)
-        {
-            throw new BadArgumentsException($"{Name}:{wrong.Line}: the row {wrong.Message}.");
         }
     }
 }

@@ -9,7 +9,7 @@ internal sealed record MeasuredSession(string Station, DateTime Start, DateTime 
     /// <summary>Those of the chargers of Boulder, in the file's order. Those that end before they start, or at once, are left out.</summary>
     public static IEnumerable<MeasuredSession> Boulder(string directory)
     {
-        var table = new CsvTable(directory, "boulder_sessions.csv.gz");
+        var table = new DataSetTable(directory, "boulder_sessions.csv.gz");
         int station = table.Column("Station_Name"), start = table.Column("Start_Date___Time"), end = table.Column("End_Date___Time");
         int charging = table.Column("Charging_Time__hh_mm_ss_"), energy = table.Column("Energy__kWh_");
         return table.Rows()
@@ -21,11 +21,11 @@ internal sealed record MeasuredSession(string Station, DateTime Start, DateTime 
     /// <summary>Those of the station of EPFL.</summary>
     public static IEnumerable<MeasuredSession> Epfl(string directory)
     {
-        var table = new CsvTable(directory, "epfl_l3_sessions.csv");
+        var table = new DataSetTable(directory, "epfl_l3_sessions.csv");
         int start = table.Column("Arrival"), end = table.Column("Departure"), energy = table.Column("Energy (Wh)");
         return table.Rows().Select(row => (Start: table.Time(row[start]), End: table.Time(row[end]), Wh: Number(table, row[energy])))
             .Select(row => new MeasuredSession(SessionReplay.EpflStation, row.Start, row.End, (row.End - row.Start).TotalHours, row.Wh / 1000));
     }
 
-    private static double Number(CsvTable table, string text) => double.Parse(table.Number(text), CultureInfo.InvariantCulture);
+    private static double Number(DataSetTable table, string text) => double.Parse(table.Number(text), CultureInfo.InvariantCulture);
 }

@@ -24,7 +24,7 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
 
     public static MelbourneLoad Read(string directory, IReadOnlyList<string> ids)
     {
-        var table = new CsvTable(directory, "charged_mel_volume.csv.gz");
+        var table = new DataSetTable(directory, "charged_mel_volume.csv.gz");
         var columns = ids.Select(table.Column).ToArray();
         var times = new List<DateTime>();
         var load = columns.Select(_ => new List<double>()).ToArray();

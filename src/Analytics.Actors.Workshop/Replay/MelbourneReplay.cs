@@ -25,7 +25,7 @@ internal static class MelbourneReplay
     public static IEnumerable<ReplayRecord> Records(string directory, ReplayOptions options)
     {
         var ids = options.Stations ?? MelbourneStations.Usable;
-        var volume = new CsvTable(directory, "charged_mel_volume.csv.gz");
+        var volume = new DataSetTable(directory, "charged_mel_volume.csv.gz");
         var columns = ids.Select(volume.Column).ToArray();
         var window = new Queue<byte[][]>(WindowHours + 1);
         using var daily = Daily(directory, ids, options).GetEnumerator();
@@ -99,7 +99,7 @@ internal static class MelbourneReplay
 
     private static IEnumerable<(DateOnly Day, List<string>[] Prices)> PricesByDay(string directory, IReadOnlyList<string> ids)
     {
-        var table = new CsvTable(directory, "charged_mel_e_price.csv.gz");
+        var table = new DataSetTable(directory, "charged_mel_e_price.csv.gz");
         var columns = ids.Select(table.Column).ToArray();
         var day = DateOnly.MinValue;
         var prices = Array.Empty<List<string>>();

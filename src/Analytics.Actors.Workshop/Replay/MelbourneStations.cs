@@ -30,7 +30,7 @@ internal static class MelbourneStations
     internal static IReadOnlyList<MelbourneStation> Read(string directory, IReadOnlyList<string> ids)
     {
         var plugs = LargestDurations(directory, ids);
-        var table = new CsvTable(directory, "charged_mel_stations.csv");
+        var table = new DataSetTable(directory, "charged_mel_stations.csv");
         int id = table.Column("station_id"), longitude = table.Column("longitude"), latitude = table.Column("latitude");
         var averagePower = table.Column("avg_power");
         var rows = table.Rows().ToDictionary(row => row[id], StringComparer.Ordinal);
@@ -47,7 +47,7 @@ internal static class MelbourneStations
 
     private static Dictionary<string, double> LargestDurations(string directory, IReadOnlyList<string> ids)
     {
-        var table = new CsvTable(directory, "charged_mel_duration.csv.gz");
+        var table = new DataSetTable(directory, "charged_mel_duration.csv.gz");
         var columns = ids.Select(table.Column).ToArray();
         var largest = new double[ids.Count];
         foreach (var row in table.Rows())

@@ -6,7 +6,7 @@ internal static class MelbourneWeather
     /// <summary>The most frequent condition code of each day, as text; of equally frequent ones the smaller.</summary>
     public static IReadOnlyDictionary<DateOnly, string> Read(string directory)
     {
-        var table = new CsvTable(directory, "charged_mel_weather.csv.gz");
+        var table = new DataSetTable(directory, "charged_mel_weather.csv.gz");
         var conditions = table.Column("conditions");
         return table.Rows()
             .GroupBy(row => DateOnly.FromDateTime(table.Time(row[0])), row => row[conditions])

@@ -20,7 +20,7 @@ internal static class SessionReplay
 
     public static IEnumerable<ReplayRecord> Epfl(string directory, ReplayOptions options)
     {
-        var table = new CsvTable(directory, "epfl_l3_sessions.csv");
+        var table = new DataSetTable(directory, "epfl_l3_sessions.csv");
         int session = table.Column("Session"), plug = table.Column("CCS"), arrival = table.Column("Arrival");
         int departure = table.Column("Departure"), peak = table.Column("Pmax (W)"), capacity = table.Column("TotalCapacity");
         int before = table.Column("SOC arrival"), after = table.Column("SOC departure");
@@ -56,7 +56,7 @@ internal static class SessionReplay
 
     public static IEnumerable<ReplayRecord> Boulder(string directory, ReplayOptions options)
     {
-        var table = new CsvTable(directory, "boulder_sessions.csv.gz");
+        var table = new DataSetTable(directory, "boulder_sessions.csv.gz");
         int station = table.Column("Station_Name"), id = table.Column("ObjectId"), energy = table.Column("Energy__kWh_");
         int start = table.Column("Start_Date___Time"), finish = table.Column("End_Date___Time");
         var charging = table.Column("Charging_Time__hh_mm_ss_");
@@ -73,7 +73,7 @@ internal static class SessionReplay
     }
 
     // OrderBy is stable: sessions that end at once stay in the file's order.
-    private static IEnumerable<(DateTime End, string[] Row)> ByEnd(CsvTable table, int start, int end, ReplayOptions options) =>
+    private static IEnumerable<(DateTime End, string[] Row)> ByEnd(DataSetTable table, int start, int end, ReplayOptions options) =>
         table.Rows()
             .Select(row => (Start: table.Time(row[start]), End: table.Time(row[end]), Row: row))
             .Where(session => session.End >= session.Start && session.End >= options.From && session.End < options.To)

@@ -84,7 +84,7 @@ internal static class SolarEvaluation
     /// <summary>The plants by name, each by the hour.</summary>
     internal static Dictionary<string, Dictionary<DateTime, SolarHour>> Read(string directory)
     {
-        var table = new CsvTable(directory, "pv_hourly.csv.gz");
+        var table = new DataSetTable(directory, "pv_hourly.csv.gz");
         int plant = table.Column("plant"), time = table.Column("time"), power = table.Column("power_kw");
         int global = table.Column("ghi"), direct = table.Column("dni"), diffuse = table.Column("dhi");
         double? Number(string text) => text.Length == 0 ? null : double.Parse(table.Number(text), CultureInfo.InvariantCulture);

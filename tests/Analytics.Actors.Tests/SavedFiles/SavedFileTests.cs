@@ -194,13 +194,14 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("time,x\n2023-04-01 00:00:00,5\n\uFEFFtime,x\n2023-04-01 01:00:00,6\n,,,\n", "utf-8")]
     [InlineData("\n站,x\n2023-04-01 00:00:00,5\n2023-04-01 01:00:00,6\n", "utf-16")]
     [InlineData("  \n,,\ntime;x;note\n2023-04-01 00:00:00;5;7\" screen\n,,,\n2023-04-01 01:00:00;6;\n", "utf-8")]
+    [InlineData("sep=;\ntime;x\n2023-04-01 00:00:00;5\n2023-04-01 01:00:00;6\n", "utf-8")]
     public void Measurements_are_read_as_a_spreadsheet_saves_them(string text, string way)
     {
         Write("plain.csv", Saved(text, way));
         using (var packed = new GZipStream(System.IO.File.Create(File("packed.csv.gz")), CompressionMode.Compress)) packed.Write(Saved(text, way));
         foreach (var name in new[] { "plain.csv", "packed.csv.gz" })
         {
-            var table = new CsvTable(folder.FullName, name);
+            var table = new DataSetTable(folder.FullName, name);
             table.Rows().Select(row => (table.Time(row[0]).Hour, row[table.Column("x")])).ShouldBe([(0, "5"), (1, "6")]);
         }
     }
@@ -209,7 +210,7 @@ public sealed class SavedFileTests : IDisposable
     public void Measurements_in_a_code_page_are_refused()
     {
         Write("plain.csv", Encoding.GetEncoding("gbk").GetBytes("time,x\n2023,深圳站\n"));
-        Should.Throw<BadArgumentsException>(() => new CsvTable(folder.FullName, "plain.csv")).Message.ShouldContain(
+        Should.Throw<BadArgumentsException>(() => new DataSetTable(folder.FullName, "plain.csv")).Message.ShouldContain(
             "(line 2, column 6). Save the file as UTF-8. Cause: the text is not UTF-8 and appears to be GBK");
     }
 

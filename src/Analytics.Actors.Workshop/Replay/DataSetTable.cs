@@ -11,14 +11,13 @@ namespace Analytics.Actors.Workshop.Replay;
 /// commas, semicolons or tabs, quotes, empty rows, and repeated headers of concatenated files. A row must be complete: if its value count differs
 /// from the header's, it is rejected with its line number.
 /// </summary>
-internal sealed partial class CsvTable
+internal sealed partial class DataSetTable
 {
     private readonly string path;
     private readonly string text;
-    private readonly char separator;
     private readonly Dictionary<string, int> columns = new(StringComparer.Ordinal);
 
-    public CsvTable(string directory, string file)
+    public DataSetTable(string directory, string file)
     {
         path = Path.Combine(directory, file);
         if (!File.Exists(path)) throw new BadArgumentsException($"{path} was not found. Set --data to the directory that contains this file.");
@@ -37,9 +36,6 @@ internal sealed partial class CsvTable
             throw new BadArgumentsException($"{path} has a gzip extension but is not a gzip file. Rename it or compress it with gzip.");
         }
 
-        var header = text.AsSpan().TrimStart(CsvText.Blank);
-        header = header[..(header.IndexOfAny('\r', '\n') is >= 0 and var end ? end : header.Length)];
-        separator = header.Contains(',') ? ',' : header.Contains(';') ? ';' : '\t';
         Header = Records().FirstOrDefault().Values ?? throw new BadArgumentsException($"{path} is empty. Expected a header line.");
         for (var index = 0; index < Header.Count; index++) columns[Header[index]] = index;
     }
@@ -53,7 +49,7 @@ internal sealed partial class CsvTable
     /// <summary>All lines after the header, one at a time.</summary>
     public IEnumerable<string[]> Rows()
     {
-        foreach (var (line, values) in Records().Skip(1))
+        foreach (var (line, _, values, _) in Records().Skip(1))
         {
             if (values.Length != Header.Count)
                 throw new BadArgumentsException($"{path}: line {line} has {values.Length} values, but the header has {Header.Count}.");
@@ -77,21 +73,6 @@ internal sealed partial class CsvTable
     [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?\z")]
     private static partial Regex JsonNumber();
 
-    private IEnumerable<(int Line, string[] Values)> Records()
-    {
-        using var rows = CsvText.Rows([text], separator).GetEnumerator();
-        while (MoveNext(rows)) yield return (rows.Current.Line, rows.Current.Values);
-    }
-
-    private bool MoveNext(IEnumerator<CsvRow> rows)
-    {
-        try
-        {
-            return rows.MoveNext();
-        }
-        catch (NotReadableException wrong)
-        {
-            throw new BadArgumentsException($"{path}: line {wrong.Line} {wrong.Message}.");
-        }
-    }
+    private IEnumerable<CsvRow> Records() =>
+        CsvText.WithErrors(CsvText.Rows(text), wrong => new BadArgumentsException($"{path}: line {wrong.Line} {wrong.Message}."));
 }
