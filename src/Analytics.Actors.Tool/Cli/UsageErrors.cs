@@ -49,7 +49,7 @@ internal static partial class UsageErrors
 
     private static string NoOption(string word, Command command) => $"Unknown option \"{word}\".{DidYouMean(word, OptionsOf(command))}";
 
-    private static IEnumerable<string> OptionsOf(Command command) => command.Options.Select(option => option.Name);
+    private static IEnumerable<string> OptionsOf(Command command) => command.Options.Where(option => !option.Hidden).Select(option => option.Name);
 
     [GeneratedRegex(@"^Cannot parse argument '(.*)' for (?:command|option) '(.*)' as expected type '.*System\.(\w+)\]?'\.$", RegexOptions.Singleline)]
     private static partial Regex WrongNumber();

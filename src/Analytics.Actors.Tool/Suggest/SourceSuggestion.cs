@@ -66,7 +66,7 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
             && readings.Numbers.FirstOrDefault(number => ChargingHints.IsPower(number.Path) || ChargingHints.IsEnergy(number.Path)) is { } measured)
         {
             declaration.Remark($"Uncertain: the sample covers less than 10 minutes, which is too short to infer what {measured.Path} means over time. "
-                + "To get an hourly grid, sample more records with --last.");
+                + "To get an hourly grid, sample more records with --limit.");
         }
 
         return declaration;

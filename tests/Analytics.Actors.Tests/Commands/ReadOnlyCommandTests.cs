@@ -153,6 +153,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         run.Output.ShouldContain("NodeStarted", customMessage: "as the lines themselves write it");
         (await Look("log", "tail", "--station", "nobody")).Output.Trim().ShouldBeEmpty();
         (await Look("log", "tail", "--node", "node-1", "--lines", "3")).Lines.Count.ShouldBe(3);
+        (await Look("log", "tail", "--node", "node-1", "--limit", "3")).Lines.Count.ShouldBe(3);
         run = await CommandRun.AtAsync(node, "log", "tail", "--node", "node-9");
         (run.Code, run.Output, run.Error).ShouldBe((2, "", "Node \"node-9\" was not found. Known nodes: node-1. Did you mean \"node-1\"?\n"));
         var lines = (await Look("log", "tail", "--json", "--lines", "3")).Lines.Select(line => JsonNode.Parse(line)!).ToList();

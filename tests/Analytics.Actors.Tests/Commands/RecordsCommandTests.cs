@@ -103,7 +103,9 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
 
         Powers(await RunAsync("records", topic)).ShouldBe(Enumerable.Range(290, 10));
         Powers(await RunAsync("records", topic, "--station", "S7")).ShouldBe([7, 107, 207]);
-        Powers(await RunAsync("records", topic, "--station", "S7", "--last", "1")).ShouldBe([207]);
+        var limited = await RunAsync("records", topic, "--station", "S7", "--limit", "1");
+        Powers(limited).ShouldBe([207]);
+        (await RunAsync("records", topic, "--station", "S7", "--last", "1")).Output.ShouldBe(limited.Output);
         Powers(await RunAsync("records", topic, "--since", "2025-11-04T03:00:00Z", "--last", "2")).ShouldBe([298, 299]);
         var run = await RunAsync("records", topic, "--since", "1h");
         (run.Code, run.Output, run.Error.StartsWith($"Topic {topic} has no records since ", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);

@@ -174,7 +174,9 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
               S2  peakKw 3
 
             """.ReplaceLineEndings("\n"));
-        (await RunAsync("results", "peak_power", "--lines", "1")).Lines.ShouldHaveSingleItem().ShouldContain("S5");
+        var limited = await RunAsync("results", "peak_power", "--limit", "1");
+        limited.Lines.ShouldHaveSingleItem().ShouldContain("S5");
+        (await RunAsync("results", "peak_power", "--lines", "1")).Output.ShouldBe(limited.Output);
         (await RunAsync("results", "peak_power", "--station", "S4")).Lines.ShouldBe(
             ["2025-11-04 03:00:01Z  METERS:0:1: 1 of 4 stations, revision 2", "  S4  peakKw 5",
                 "2025-11-04 03:00:00Z  METERS:0:1: 2 of 4 stations; missing: S4"]);

@@ -10,6 +10,8 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>The <c>log tail</c> command: prints the latest log lines of all nodes, merged by time.</summary>
 internal sealed class LogCommand(CliContext desk)
 {
+    private const int DefaultLimit = 50, LimitMax = 10_000;
+
     // Nodes' clocks differ: what one has just written may have a lower number than what another wrote before.
     private const long SkewMicroseconds = 30_000_000;
 
@@ -21,17 +23,17 @@ internal sealed class LogCommand(CliContext desk)
         string[] levels = ["debug", "info", "warning", "error", "critical"];
         level.CompletionSources.Add(levels);
         var station = new Option<string?>("--station") { Description = "Print only the lines about this station.", HelpName = "ID" };
-        var lines = new Option<int>("--lines") { Description = "Number of existing lines to print, 1 to 10000.", DefaultValueFactory = _ => 50 };
+        var limit = new LimitOption("--lines", $"Number of existing lines to print, 1 to {LimitMax}. [default: {DefaultLimit}]");
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines until Ctrl-C." };
         var tail = new Command("tail", "Print the latest log lines of all nodes, merged by time. Each node keeps its last 2000 lines.")
         {
-            node, level, station, lines, follow,
+            node, level, station, limit.Current, limit.Released, follow,
         };
         var look = new ApiView(desk, tail, isWatched: false);
         tail.SetAction((parse, cancellation) =>
         {
-            var most = parse.GetValue(lines);
-            OptionRange.Require("--lines", most, 10_000);
+            limit.Require(parse, LimitMax);
+            var most = limit.Read(parse) ?? DefaultLimit;
             List<string> query = [];
             // Lines show their level in capitals; who copies it from there means the same.
             if (parse.GetValue(level) is { } lowest)

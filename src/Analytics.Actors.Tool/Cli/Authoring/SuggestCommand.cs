@@ -16,16 +16,11 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// <summary>The <c>config suggest</c> command: generates a topic declaration from sample records.</summary>
 internal sealed class SuggestCommand
 {
-    private const int DefaultLast = 2_000;
+    private const int DefaultLimit = 2_000;
 
     private readonly Argument<string> source = new("TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
     private readonly Option<string?> topic = new("--topic") { Description = "Topic name, if the file specifies none or several.", HelpName = "NAME" };
-    private readonly Option<int> last = new("--last")
-    {
-        Description = "Number of latest records to sample.",
-        HelpName = "N",
-        DefaultValueFactory = _ => DefaultLast,
-    };
+    private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}]");
     private readonly Option<string?> write = new("--write")
     {
         Description = "Add the declaration to this pipeline file. The file is created if it does not exist.",
@@ -37,7 +32,7 @@ internal sealed class SuggestCommand
     {
         var command = new Command("suggest", "Generate a topic declaration from sample records, and preview the windows of three stations.")
         {
-            source, topic, last, write, encoding,
+            source, topic, limit.Current, limit.Released, write, encoding,
         };
         var platform = new KafkaTarget.Options(command);
         TableOptions.AddTo(command);
@@ -80,6 +75,8 @@ internal sealed class SuggestCommand
         return command;
     }
 
+    private int SampleSize(ParseResult parse) => limit.Read(parse) ?? DefaultLimit;
+
     private (PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records) OfFile(
         ParseResult parse, PipelineConfiguration pipeline, string file)
     {
@@ -91,7 +88,7 @@ internal sealed class SuggestCommand
             // An existing declaration must not shape the sample from which a new declaration is generated.
             var undeclared = pipeline with { Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>() };
             using var table = TableRecords.Read(undeclared, opened, format, settings);
-            return (pipeline, settings.Topic, [.. table.Records().TakeLast(parse.GetValue(last)).Select(row => row with { Key = null, TimestampMs = null })]);
+            return (pipeline, settings.Topic, [.. table.Records().TakeLast(SampleSize(parse)).Select(row => row with { Key = null, TimestampMs = null })]);
         }
 
         using var input = RecordedLines.Edited(file, opened.Text());
@@ -101,14 +98,14 @@ internal sealed class SuggestCommand
             ?? throw new BadArgumentsException(topics.Count > 1
                 ? $"{file} contains records of several topics: {string.Join(", ", topics.Select(other => other ?? "no topic"))}. Select one with --topic."
                 : $"{file} does not specify a topic. Use --topic NAME.");
-        return (pipeline, name, [.. records.Where(record => record.Topic == name).TakeLast(parse.GetValue(last))]);
+        return (pipeline, name, [.. records.Where(record => record.Topic == name).TakeLast(SampleSize(parse))]);
     }
 
     private async Task<(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records)> OfKafkaAsync(
         ParseResult parse, KafkaTarget.Options options, string name, CancellationToken cancellation)
     {
         using var platform = await options.FindAsync(parse, "analytics-suggest", cancellation).ConfigureAwait(false);
-        var found = await RecordsCommand.ReadAsync(platform, name, parse.GetValue(last), null, record => record,
+        var found = await RecordsCommand.ReadAsync(platform, name, SampleSize(parse), null, record => record,
             parse.InvocationConfiguration.Error, cancellation)
             .ConfigureAwait(false);
         using var lines = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', found.Select(record => record.Line))));

@@ -211,7 +211,7 @@ internal sealed class TryCommand
         // A grid of samples needs more than the latest few records.
         var records = $"analytics records {topic?.SourceName}{(topic is { Grid.IsSampled: true } ? " --since 1d" : "")}";
         return topic?.Lookup is { Entries: null } lookup
-            ? $"(analytics records {pipeline.DeviceWindows[lookup.WindowName].SourceName} --last 10000; {records}) "
+            ? $"(analytics records {pipeline.DeviceWindows[lookup.WindowName].SourceName} --limit 10000; {records}) "
                 + $"| analytics modules try {module} --records - --station {id}"
             : $"{records} --station {id} | analytics modules try {module} --records -";
     }

@@ -20,11 +20,10 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// </summary>
 internal sealed class RecordsCommand
 {
-    private const int DefaultLast = 10, LastMax = TopicTail<RecordLine>.ScannedMax;
+    private const int DefaultLimit = 10, LimitMax = TopicTail<RecordLine>.ScannedMax;
 
     private readonly Argument<string> topic = new("TOPIC") { Description = "Kafka topic. It does not have to be declared in the pipeline." };
-    private readonly Option<int?> last =
-        new("--last") { Description = $"Number of latest records to print. [default: {DefaultLast}, or all with --since]", HelpName = "N" };
+    private readonly LimitOption limit = new("--last", $"Number of latest records to print. [default: {DefaultLimit}, or all with --since]");
     private readonly Option<string?> station = new("--station") { Description = "Print only the records of this station.", HelpName = "ID" };
     private readonly Option<string?> since = new("--since")
     {
@@ -35,20 +34,23 @@ internal sealed class RecordsCommand
 
     public Command Command()
     {
-        var command = new Command("records", "Print the latest records of a topic as JSON Lines, oldest first.") { topic, last, station, since };
+        var command = new Command("records", "Print the latest records of a topic as JSON Lines, oldest first.")
+        {
+            topic, limit.Current, limit.Released, station, since,
+        };
         var platform = new KafkaTarget.Options(command);
         topic.CompletionSources.Add(_ => KafkaTarget.Options.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
-            OptionRange.Require("--last", parse.GetValue(last), LastMax);
+            limit.Require(parse, LimitMax);
             using var found = await platform.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
             var sinceMs = TimeRangeOptions.Time(since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            var most = parse.GetValue(last) ?? (sinceMs is null ? DefaultLast : LastMax);
+            var most = limit.Read(parse) ?? (sinceMs is null ? DefaultLimit : LimitMax);
             return await WriteAsync(parse, found, most, sinceMs, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
-              analytics records SCHEDULE-CAR-ORDER --last 100 > orders.jsonl
+              analytics records SCHEDULE-CAR-ORDER --limit 100 > orders.jsonl
               analytics records SCHEDULE-CAR-ORDER --since 2h | analytics trace --records -
               analytics records SCHEDULE-CAR-ORDER | analytics send --bootstrap test:9092 -
 

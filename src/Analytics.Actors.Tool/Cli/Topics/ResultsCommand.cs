@@ -16,11 +16,11 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// <summary>The <c>results</c> command: prints a module's uploads as text or as JSON Lines.</summary>
 internal sealed class ResultsCommand
 {
-    private const int NamedMax = 5, ValueMax = 60, DefaultLines = 10, LinesMax = 10_000;
+    private const int NamedMax = 5, ValueMax = 60, DefaultLimit = 10, LimitMax = 10_000;
 
     private readonly Argument<string> module = new("MODULE") { Description = "Module name in the pipeline." };
-    private readonly Option<int?> lines =
-        new("--lines") { Description = $"Number of latest results to print. [default: {DefaultLines}, or {LinesMax} with --since]", HelpName = "N" };
+    private readonly LimitOption limit =
+        new("--lines", $"Number of latest results to print. [default: {DefaultLimit}, or {LimitMax} with --since]");
     private readonly TimeRangeOptions times = new("Print the results that were uploaded");
     private readonly Option<bool> recomputed =
         new("--recomputed") { Description = "Print the results that \"analytics recompute\" has published instead of the live results." };
@@ -32,13 +32,13 @@ internal sealed class ResultsCommand
     {
         var command = new Command("results", "Print the results that a module has uploaded to Kafka, newest first, and the stations for which it fails.")
         {
-            module, lines, station, times.Since, times.Until, recomputed, follow, json,
+            module, limit.Current, limit.Released, station, times.Since, times.Until, recomputed, follow, json,
         };
         var platform = new KafkaTarget.Options(command);
         module.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
-            OptionRange.Require("--lines", parse.GetValue(lines) ?? DefaultLines, LinesMax);
+            limit.Require(parse, LimitMax);
             if (parse.GetValue(follow) && parse.GetValue(times.Until) is not null)
                 throw new BadArgumentsException("--follow cannot be combined with --until, because it prints new results without an end. Remove one of them.");
             using var found = await platform.FindAsync(parse, "analytics-results", cancellation).ConfigureAwait(false);
@@ -74,7 +74,7 @@ internal sealed class ResultsCommand
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
         var (only, isFollowed, isRecomputed, asJson) = (parse.GetValue(station), parse.GetValue(follow), parse.GetValue(recomputed), parse.GetValue(json));
         var range = times.Read(parse, platform.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
-        var most = parse.GetValue(lines) ?? (range.SinceMs is null ? DefaultLines : LinesMax);
+        var most = limit.Read(parse) ?? (range.SinceMs is null ? DefaultLimit : LimitMax);
         await using var reader = new TopicTail<ModuleUpload>(
             platform.Kafka, platform.Group, "results", configured.OutputTopic,
             (record, headers) => range.Contains(record.TimestampMs)
@@ -94,7 +94,7 @@ internal sealed class ResultsCommand
             await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(platform, configured, only, newest is null, reader.IsTruncated))).ConfigureAwait(false);
         foreach (var upload in isFollowed ? shown.Reverse() : shown) await WriteAsync(upload).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
-        if (range.SinceMs is not null && parse.GetValue(lines) is null && shown is [.., var oldest]
+        if (range.SinceMs is not null && limit.Read(parse) is null && shown is [.., var oldest]
             && (reader.HasOlder || shown.Count < newest!.Count || oldest.Omitted > 0))
         {
             await error.WriteLineAsync($"The time range may have more results than one call prints. To see earlier ones, pass --until "
@@ -237,7 +237,7 @@ internal sealed class ResultsCommand
         var source = (upload.Version is null ? "" : $", version {upload.Version}") + (upload.IsRecomputed ? ", recomputed" : "");
         yield return Visible($"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
         foreach (var (station, result) in upload.Results) yield return Screen.Truncate(Visible($"  {station}  {Brief(result)}"), width);
-        if (upload.Omitted > 0) yield return $"  and {upload.Omitted} more (--lines, --station)";
+        if (upload.Omitted > 0) yield return $"  and {upload.Omitted} more (--limit, --station)";
     }
 
     private static string Named(string what, IReadOnlyList<string> stations) => stations.Count == 0 ? ""
