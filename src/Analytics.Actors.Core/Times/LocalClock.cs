@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using NodaTime;
 using NodaTime.TimeZones;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Times;
 
@@ -14,7 +15,6 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     public const string Form =
         "a UTC offset of at most 14 hours, such as \"+08:00\", \"-03:30\" or \"Z\", or an IANA time zone, such as \"Europe/Berlin\"";
 
-    private const long DayMs = 86_400_000;
     private static readonly Instant KnownFrom = Instant.FromUtc(1970, 1, 1, 0, 0), KnownTo = Instant.FromUtc(2200, 1, 1, 0, 0);
 
     // Station data is newer than this. Earlier transitions do not describe a zone's current rules.

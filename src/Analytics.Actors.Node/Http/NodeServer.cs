@@ -34,7 +34,7 @@ internal sealed class EndpointUnavailableException(string message, Exception? in
 /// The listeners of a node: the API, health and dashboard on <c>http</c>, only <c>/metrics</c> on <c>metrics</c>, and gRPC if it is enabled. The
 /// server may start before the node, which it then reports as starting, and it keeps running while the node stops.
 /// </summary>
-internal sealed class NodeServer(NodeHost host, ILoggerFactory logging) : IAsyncDisposable
+internal sealed class NodeServer : IAsyncDisposable
 {
     // What is being answered may finish; an open connection of a browser must not hold up the node's stop.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
@@ -42,9 +42,11 @@ internal sealed class NodeServer(NodeHost host, ILoggerFactory logging) : IAsync
     // A scrape waits so long for the loops, then it gets what was known before.
     private static readonly TimeSpan SampleLimit = TimeSpan.FromSeconds(2);
 
-    private readonly NodeFacade node = new(host);
-    private readonly MetricsSampler sampler = new(new NodeFacade(host));
-    private readonly ILogger logger = logging.CreateLogger("Analytics.Actors.Http");
+    private readonly NodeHost host;
+    private readonly ILoggerFactory logging;
+    private readonly NodeFacade node;
+    private readonly MetricsSampler sampler;
+    private readonly ILogger logger;
     private ServerTls? tls;
     private Authorizer? authorizer;
     private NodePeers? peers;
@@ -52,6 +54,15 @@ internal sealed class NodeServer(NodeHost host, ILoggerFactory logging) : IAsync
     private WebApplication? metrics;
     private WebApplication? engine;
     private ModuleInvoker? invoker;
+
+    public NodeServer(NodeHost host, ILoggerFactory logging)
+    {
+        this.host = host;
+        this.logging = logging;
+        node = new NodeFacade(host);
+        sampler = new MetricsSampler(node);
+        logger = logging.CreateLogger("Analytics.Actors.Http");
+    }
 
     /// <summary>Where the API, health and the dashboard are, with the port that was really taken; null before the start.</summary>
     public Uri? Address { get; private set; }

@@ -1,12 +1,13 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>Infers the time zone and the sampling period of a topic from the event times of its items.</summary>
 internal static class RowTimes
 {
-    private const long MinuteMs = 60_000, QuarterMs = 15 * MinuteMs, DayMs = 1440 * MinuteMs;
+    private const long QuarterMs = 15 * MinuteMs;
 
     // Fewer records are not enough to infer the time zone.
     private const int RecordsMin = 10;

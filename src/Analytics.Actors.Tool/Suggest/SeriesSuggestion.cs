@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Configuration;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Suggest;
 
@@ -7,7 +8,7 @@ internal sealed class SeriesSuggestion(Readings readings)
 {
     public static readonly (string Times, string Keys) PowerNames = ("sendTime", "gunNo");
 
-    private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs, DefaultMaxGapMs = 15 * MinuteMs;
+    private const long DefaultMaxGapMs = 15 * MinuteMs;
 
     private readonly List<long> gaps = readings.Gaps;
     private readonly long? periodMs = readings.Time is null ? null : RowTimes.Period(readings.Tracks.Select(track => track.Select(readings.TimeOf)));

@@ -1,10 +1,10 @@
+using static Analytics.Actors.Core.Times.Milliseconds;
+
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>Recognizes items with a start, an end and an amount of energy. Declares their energy per hour, and orders if the items are sessions.</summary>
 internal static class SessionSuggestion
 {
-    private const long HourMs = 3_600_000;
-
     public static List<Declaration> Of(Readings readings)
     {
         var times = readings.Times.FindAll(

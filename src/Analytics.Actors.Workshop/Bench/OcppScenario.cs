@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Workshop.Bench.Workloads;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -13,7 +14,6 @@ internal sealed class OcppScenario : IBenchScenario
     // The fullest partition must stay below the 5 MB that the embedded broker retains.
     private const int DefaultRecords = 200_000, DefaultStations = 200;
     private const double Goal = 2.5;
-    private const long HourMs = 3_600_000;
 
     public string Name => "ocpp";
 

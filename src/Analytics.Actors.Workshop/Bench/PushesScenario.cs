@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.Workloads;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -38,8 +39,6 @@ internal sealed class PushesScenario : IBenchScenario
     private sealed class Pushes(int stations, long records)
         : Workload(stations, new WorkloadOptions { StartMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (((records / stations) + 1) * HourMs) })
     {
-        private const long HourMs = 3_600_000;
-
         private GridWorkload? grid;
 
         public override string Name => "pushes";

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Workshop.Bench.Workloads;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Workshop.Bench;
 
@@ -10,7 +11,6 @@ namespace Analytics.Actors.Workshop.Bench;
 internal sealed class Uc2Scenario : IBenchScenario
 {
     private const int DefaultRecords = 1_800_000, DefaultStations = 2_500;
-    private const long MinuteMs = 60_000;
 
     public string Name => "uc2";
 

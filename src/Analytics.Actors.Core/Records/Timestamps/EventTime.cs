@@ -4,6 +4,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Records.Timestamps;
 
@@ -18,7 +19,6 @@ internal static class EventTime
     public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
 
     private const int TextMax = 64;
-    private const long DayMs = 86_400_000;
     private static readonly long CalendarFromMs = (DateTime.MinValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
     private static readonly long CalendarToMs = (DateTime.MaxValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
 

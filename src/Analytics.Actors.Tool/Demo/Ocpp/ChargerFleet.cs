@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tool.Demo.Fleet;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
@@ -12,7 +13,7 @@ internal sealed class ChargerFleet
 {
     /// <summary>The module customer_mining needs the longest history, which is 14 days of sessions.</summary>
     public const int PastDays = 15;
-    private const long HourMs = 3_600_000, TransferMs = 200;
+    private const long TransferMs = 200;
 
     private static readonly string[] DeviceTopics =
         [ScheduleTopics.Pv, ScheduleTopics.Storage, ScheduleTopics.HostDcdc, ScheduleTopics.HostAcdc, ScheduleTopics.Meter];

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
@@ -33,7 +34,6 @@ internal sealed record EnergyComparison(
 internal sealed class EnergyLedger(long startMs, LocalClock timeZone)
 {
     public const double ToleranceKwh = 0.01;
-    private const long HourMs = 3_600_000;
 
     private readonly List<(string Charger, string Gun)> guns = [];
     private readonly Dictionary<GunHour, double> chargedKwh = [];

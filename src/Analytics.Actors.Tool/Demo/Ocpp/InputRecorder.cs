@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
@@ -10,8 +11,6 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// </summary>
 internal sealed class InputRecorder(LocalClock timeZone)
 {
-    private const long HourMs = 3_600_000;
-
     private readonly ConcurrentDictionary<GunHour, double> energyKwh = new();
 
     public IReadOnlyDictionary<GunHour, double> EnergyKwh => energyKwh;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Tool.Demo.Fleet;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
@@ -8,7 +9,6 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 internal sealed class SimulatedCharger
 {
     public const long HeartbeatMs = 30 * MinuteMs;
-    private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs;
     private const long PastSampleMs = 15 * MinuteMs, LiveSampleMs = 5_000;
 
     private static readonly long Year2000Ms = new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();

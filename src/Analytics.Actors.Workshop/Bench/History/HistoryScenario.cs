@@ -6,6 +6,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Workshop.Bench.Workloads;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Workshop.Bench.History;
 
@@ -17,7 +18,6 @@ internal sealed class HistoryScenario : IBenchScenario
 {
     private const int DefaultResults = 30_000, DefaultStations = 1_000, StationsPerUpload = 1_000, Partitions = 64, Hours = (90 * 24) - 1, Queries = 9;
     private const double SqliteGoal = 1_000, PostgreSqlGoal = 5_000, QueryGoalMs = 200;
-    private const long HourMs = 3_600_000;
     private const string QueriedStation = "queried";
 
     private static readonly TimeSpan StallLimit = TimeSpan.FromSeconds(60), PollInterval = TimeSpan.FromMilliseconds(50);

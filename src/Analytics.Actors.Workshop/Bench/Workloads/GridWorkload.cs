@@ -1,4 +1,5 @@
 using Analytics.Actors.Tool.Demo.Fleet;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Workshop.Bench.Workloads;
 

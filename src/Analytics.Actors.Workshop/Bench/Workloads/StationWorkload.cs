@@ -1,4 +1,5 @@
 using Analytics.Actors.Tool.Demo.Fleet;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Workshop.Bench.Workloads;
 
@@ -12,7 +13,6 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
     /// <summary>Of each station.</summary>
     public const int Guns = 8, Hosts = 4, Storages = 2;
 
-    private protected const long HourMs = 3_600_000;
     private const int Decimals = 4;
 
     // The third one of a fleet leaves nothing out. Codes and serial numbers are as long as it takes to make the records their size.
