@@ -1,16 +1,12 @@
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>Builds a topic's entry for the pipeline file, with a comment that justifies each key.</summary>
 internal sealed class Declaration(string topic)
 {
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     private readonly List<string> remarks = [];
-    private readonly List<(string Key, string Json, string Why)> keys = [];
+    private readonly List<(string Key, DeclaredValue Value, string Why)> keys = [];
 
     /// <summary>The name that modules use; null until it is chosen. If it differs from the topic's name, the declaration gets a <c>source</c>.</summary>
     public string? Name { get; set; }
@@ -24,28 +20,30 @@ internal sealed class Declaration(string topic)
     /// <summary>Adds a comment above the declaration.</summary>
     public void Remark(string what) => remarks.Add(what);
 
-    /// <param name="json">The value as it is written, perhaps over several lines.</param>
-    /// <param name="why">What speaks for it; empty: nothing has to be said.</param>
-    public void Set(string key, string json, string why = "") => keys.Add((key, json, why));
+    /// <param name="why">The evidence for the value, which becomes a comment. It may be empty.</param>
+    public void Set(string key, DeclaredValue value, string why = "") => keys.Add((key, value, why));
+
+    public void Set(string key, string text, string why = "") => Set(key, DeclaredValue.Of(text), why);
+
+    public void Set(string key, long number, string why = "") => Set(key, DeclaredValue.Of(number), why);
 
     public bool Has(string key) => keys.Exists(entry => entry.Key == key);
 
-    public static string Text(string value) => JsonSerializer.Serialize(value, Readable);
-
-    public static string List(IEnumerable<string> texts) => $"[{string.Join(", ", texts.Select(Text))}]";
+    /// <summary>Starts the value of the key <c>shape</c>.</summary>
+    public static DeclaredValue.ObjectBuilder Shape(string kind) => new DeclaredValue.ObjectBuilder().With("kind", kind);
 
     /// <param name="indent">Blanks in front of each line.</param>
     public string Write(int indent)
     {
         var text = new StringBuilder();
         foreach (var remark in remarks) Line(0, $"// {Plain(remark)}");
-        Line(0, $"{Text(Name ?? topic)}: {{");
-        if (Name is not null && Name != topic) Line(2, $"\"source\": {Text(topic)},");
-        for (var at = 0; at < keys.Count; at++)
+        Line(0, $"{DeclaredValue.Of(Name ?? topic)}: {{");
+        if (Name is not null && Name != topic) Line(2, $"{DeclaredValue.Of("source")}: {DeclaredValue.Of(topic)},");
+        foreach (var (index, (key, value, why)) in keys.Index())
         {
-            var (key, json, why) = keys[at];
+            var comma = index < keys.Count - 1 ? "," : "";
             if (why.Length > 0) Line(2, $"// {Plain(why)}");
-            Line(2, $"{Text(key)}: {json.Replace("\n", $"\n{new string(' ', indent + 2)}", StringComparison.Ordinal)}{(at < keys.Count - 1 ? "," : "")}");
+            Line(2, $"{DeclaredValue.Of(key)}: {value.Indented(indent + 2)}{comma}");
         }
 
         Line(0, "}");

@@ -11,22 +11,24 @@ internal static class FieldList
     /// <summary>Null: there are too many, or none.</summary>
     /// <param name="items">How many items there are.</param>
     /// <param name="hasTypes">Whether numbers and times are declared as such, so that <c>"3,5"</c> is read as one.</param>
-    public static string? Write(IEnumerable<FieldProfile> members, int items, bool hasTypes)
+    public static DeclaredValue? Write(IEnumerable<FieldProfile> members, int items, bool hasTypes)
     {
         var all = members.ToList();
         if (all.Count is 0 or > FieldsMax) return null;
         HashSet<string> names = new(StringComparer.Ordinal);
-        var lines = all.Select((member, at) =>
+        List<(DeclaredValue Value, string Comment)> entries = [];
+        foreach (var profile in all)
         {
-            var path = Declaration.Text(member.Path);
-            var name = FieldNameHints.Last(member.Path);
-            var renamed = names.Add(name) ? "" : $", \"as\": {Declaration.Text(member.Path.Replace('.', '_'))}";
-            var type = !hasTypes ? "" : member.IsNumber ? ", \"type\": \"number\"" : member.Times == member.Count ? ", \"type\": \"time\"" : "";
-            var entry = renamed.Length + type.Length == 0 ? path : $"{{ \"from\": {path}{renamed}{type} }}";
-            var remark = Remark(member, items);
-            return $"  {entry}{(at < all.Count - 1 ? "," : "")}{(remark.Length > 0 ? $" // {remark}" : "")}";
-        });
-        return $"[\n{string.Join('\n', lines)}\n]";
+            var isNameFree = names.Add(FieldNameHints.Last(profile.Path));
+            var entry = new FieldEntry(profile.Path)
+            {
+                As = isNameFree ? null : profile.Path.Replace('.', '_'),
+                Type = hasTypes ? TypeOf(profile) : null,
+            };
+            entries.Add((entry.ToValue(), Remark(profile, items)));
+        }
+
+        return DeclaredValue.Lines(entries);
     }
 
     /// <summary>In how many items something is.</summary>
@@ -48,5 +50,11 @@ internal static class FieldList
         else if (member.Numbers > 0) known.Add("uncertain: a number in some items and a string in others");
         if (member.Count < items) known.Add(string.Create(CultureInfo.InvariantCulture, $"in {member.Count:#,0} of {items:#,0} items"));
         return string.Join(", ", known);
+    }
+
+    private static string? TypeOf(FieldProfile profile)
+    {
+        if (profile.IsNumber) return "number";
+        return profile.Times == profile.Count ? "time" : null;
     }
 }

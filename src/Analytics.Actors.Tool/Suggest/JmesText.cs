@@ -8,7 +8,7 @@ internal static class JmesText
     public static string Name(string name) =>
         name is not ("" or "in" or "let") && !char.IsAsciiDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_')
             ? name
-            : Declaration.Text(name);
+            : DeclaredValue.Of(name).ToString();
 
     public static string Path(string path) => string.Join('.', path.Split('.').Select(Name));
 

@@ -36,8 +36,8 @@ internal static class OcppSuggestion
             }
 
             sample.DeclareUnwrap(declaration);
-            if (transform != "{charger: key, frame: value}") declaration.Set("transform", Declaration.Text(transform));
-            declaration.Set("ocpp", Declaration.Text(view));
+            if (transform != "{charger: key, frame: value}") declaration.Set("transform", transform);
+            declaration.Set("ocpp", view);
             declarations.Add(declaration);
         }
 

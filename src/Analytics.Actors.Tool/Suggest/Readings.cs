@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest;
@@ -11,7 +10,10 @@ internal sealed class Readings
 
     public Readings(string topic, Sample whole, Selection selection, LocalClock clock)
     {
-        (Topic, Selection, Clock, Sample) = (topic, selection, clock, whole.Select(selection));
+        Topic = topic;
+        Selection = selection;
+        Clock = clock;
+        Sample = whole.Select(selection);
         Items = [.. Sample.Objects.Take(ItemsMax)];
         Fields = [.. FieldProfile.Of(Items.Select(item => item.Json)).Where(found => found.IsScalar && found.Booleans == 0)];
         Times = Fields.FindAll(found => found.Times > found.Count * 0.8);
@@ -32,7 +34,12 @@ internal sealed class Readings
         // Gun numbers that repeat within a station need their charger as a prefix.
         var device = devices.Where(found => gun is null ? Varies(found, Station) : Varies(found, Station, gun)).MaxBy(found => found.Distinct);
         Keys = [.. new[] { device, gun }.OfType<FieldProfile>()];
-        if (Keys.Count == 0 && ChargingHints.IsGun(Station.Path)) (Keys, HasGun) = ([Station], true);
+        if (Keys.Count == 0 && ChargingHints.IsGun(Station.Path))
+        {
+            Keys = [Station];
+            HasGun = true;
+        }
+
         Tracks = [.. Items.GroupBy(item => Join(item, [Station, .. Keys])).Select(track => track.OrderBy(TimeOf).ToList())];
     }
 
@@ -105,12 +112,12 @@ internal sealed class Readings
         var path = Station!.Path;
         var doubt = ChargingHints.IsGun(path)
             ? $" Uncertain: {path} identifies a connector, and no field names its station. Declare the topic or CSV file that assigns connectors to "
-                + $"stations in \"lookups\", and set \"station\": {{ \"lookup\": NAME, \"by\": {Declaration.Text(path)} }}."
+                + $"stations in \"lookups\", and set \"station\": {{ \"lookup\": NAME, \"by\": {DeclaredValue.Of(path)} }}."
             : StationRank(Station) <= FieldNameHints.Unlikely ? " Uncertain: no field name suggests a station id." : "";
         var others = Fields.Where(found => found != Station && !Keys.Contains(found) && FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely)
             .Select(found => $"{found.Path} ({found.Distinct:#,0} distinct)").ToList();
         if (others.Count > 0) doubt += $" Uncertain: the station id could also be {string.Join(" or ", others)}.";
-        declaration.Set("station", Declaration.Text(path), $"{Station.Distinct:#,0} {(Station.Distinct == 1 ? "station" : "stations")}.{doubt}");
+        declaration.Set("station", path, $"{Station.Distinct:#,0} {(Station.Distinct == 1 ? "station" : "stations")}.{doubt}");
         return declaration;
     }
 
@@ -119,7 +126,7 @@ internal sealed class Readings
     {
         var zone = Fields.Find(found => found.Distinct == 1 && ChargingHints.Has(found.Path, "timezone", "zone", "tz"));
         if (zone is not null && Items.Select(item => TextOf(item, zone)).OfType<string>().First() is var name && LocalClock.TryParse(name, out _))
-            declaration.Set("timeZone", Declaration.Text(name), $"The value of {zone.Path}.");
+            declaration.Set("timeZone", name, $"The value of {zone.Path}.");
         else if (ZoneSuggestion.Infer(Sample, Items, latest, periodMs, Clock) is var inferred)
             inferred.Declare(declaration, remarkIfUnknown: true);
     }
@@ -127,28 +134,34 @@ internal sealed class Readings
     public void DeclareTime(Declaration declaration, long periodMs)
     {
         if (Time is null) declaration.Remark("Uncertain: no field contains an event time, so the record timestamp is used.");
-        else declaration.Set("time", Declaration.Text(Time.Path));
+        else declaration.Set("time", Time.Path);
         if (Time is not null) DeclareZone(declaration, Time, periodMs);
     }
 
     /// <summary>Declares a grid of one week of hours.</summary>
     /// <param name="series">The entries of the series: one value per gun if there are keys, otherwise one per station.</param>
-    public void DeclareGrid(Declaration declaration, (string Times, string Keys) names, List<string> series, string why, string? stationSeries = null)
+    public void DeclareGrid(
+        Declaration declaration, (string Times, string Keys) names, List<FieldEntry> series, string why, FieldEntry? stationSeries = null)
     {
-        var keys = Keys is [var only] ? Declaration.Text(only.Path) : Declaration.List(Keys.Select(key => key.Path));
-        var list = $"[\n    {string.Join(",\n    ", series)}\n  ]";
-        var content = Keys.Count == 0 ? $"\n  \"rowSeries\": {list}" : $" \"keys\": {keys}, \"keysName\": \"{names.Keys}\",\n  \"series\": {list}";
-        if (stationSeries is not null) content += $",\n  \"rowSeries\": [{stationSeries}]";
-        if (Keys.Count > 0 && !HasGun) why += $" Uncertain: each {Keys[0].Path} is treated as a gun.";
-        declaration.Set("period", "\"1h\"");
-        declaration.Set("window", "168", "One week of hours.");
-        declaration.Set("shape", $"{{\n  \"kind\": \"grid\", \"times\": \"{names.Times}\",{content}\n}}", why);
-    }
+        var entries = DeclaredValue.Lines(series.Select(entry => entry.ToValue()));
+        var shape = Declaration.Shape("grid").With("times", names.Times);
+        if (Keys.Count == 0)
+        {
+            shape.NewLine().With("rowSeries", entries);
+        }
+        else
+        {
+            var keys = Keys is [var only] ? DeclaredValue.Of(only.Path) : DeclaredValue.List(Keys.Select(key => key.Path));
+            shape.With("keys", keys).With("keysName", names.Keys);
+            shape.NewLine().With("series", entries);
+            if (!HasGun) why += $" Uncertain: each {Keys[0].Path} is treated as a gun.";
+        }
 
-    /// <summary>Writes an entry of <c>series</c> or <c>fields</c>.</summary>
-    public static string Entry(string from, string name, string options = "", double scale = 1) =>
-        $"{{ \"from\": {Declaration.Text(from)}, \"as\": {Declaration.Text(name)}{(options.Length > 0 ? ", " : "")}{options}"
-        + (scale == 1 ? " }" : $", \"scale\": {JsonSerializer.Serialize(scale)} }}");
+        if (stationSeries is not null) shape.NewLine().With("rowSeries", DeclaredValue.List([stationSeries.ToValue()]));
+        declaration.Set("period", "1h");
+        declaration.Set("window", 168, "One week of hours.");
+        declaration.Set("shape", shape.Block(), why);
+    }
 
     // A gun is the station only if nothing else identifies one.
     private static int StationRank(FieldProfile found) => FieldNameHints.StationRank(found.Path) is var rank && rank > FieldNameHints.Unlikely ? rank

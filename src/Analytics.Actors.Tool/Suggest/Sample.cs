@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -79,7 +81,9 @@ internal sealed class Sample
 
     public void DeclareUnwrap(Declaration declaration)
     {
-        if (Unwrap.Count > 0) declaration.Set("unwrap", Wrappings.Write(Unwrap), "The layers that wrap the record values.");
+        if (Unwrap.Count == 0) return;
+        var layers = Unwrap.Select(Wrappings.NameOf).ToList();
+        declaration.Set("unwrap", layers is [var only] ? DeclaredValue.Of(only) : DeclaredValue.List(layers), "The layers that wrap the record values.");
     }
 
     /// <summary>Returns the sample with the results of the selection's transform as its values.</summary>
@@ -111,12 +115,24 @@ internal sealed class Sample
     private static JsonElement DocumentOf(RecordedLine record, JsonElement value)
     {
         var key = record.Key is null ? null : Encoding.UTF8.GetString(Unwrapping.ValueOfConnect(record.Key).Span);
-        var keyJson = key is null ? "null" : key is ['{' or '[' or '"', ..] && Parse(key).ValueKind != JsonValueKind.Undefined ? key : Declaration.Text(key);
-        var headers = record.Headers.Where(header => header.Value is not null)
-            .Select(header => $"{Declaration.Text(header.Name)}:{Declaration.Text(Encoding.UTF8.GetString(header.Value!))}");
-        var valueJson = value.ValueKind == JsonValueKind.Undefined ? "null" : value.GetRawText();
-        return JsonElement.Parse($"{{\"key\":{keyJson},\"headers\":{{{string.Join(',', headers)}}},\"value\":{valueJson}}}",
-            new JsonDocumentOptions { MaxDepth = RecordSplitter.DepthMax + 1 });
+        var document = new ArrayBufferWriter<byte>();
+        using (var writer = new Utf8JsonWriter(document, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        {
+            writer.WriteStartObject();
+            writer.WritePropertyName("key");
+            if (key is ['{' or '[' or '"', ..] && Parse(key).ValueKind != JsonValueKind.Undefined) writer.WriteRawValue(key, skipInputValidation: true);
+            else writer.WriteStringValue(key);
+            writer.WriteStartObject("headers");
+            foreach (var header in record.Headers.Where(header => header.Value is not null))
+                writer.WriteString(header.Name, Encoding.UTF8.GetString(header.Value!));
+            writer.WriteEndObject();
+            writer.WritePropertyName("value");
+            if (value.ValueKind == JsonValueKind.Undefined) writer.WriteNullValue();
+            else writer.WriteRawValue(value.GetRawText(), skipInputValidation: true);
+            writer.WriteEndObject();
+        }
+
+        return JsonElement.Parse(document.WrittenSpan, new JsonDocumentOptions { MaxDepth = RecordSplitter.DepthMax + 1 });
     }
 
     private static (ReadOnlyMemory<byte> Value, List<Wrapping> Layers) Inside(ReadOnlyMemory<byte> value)

@@ -53,9 +53,9 @@ internal sealed record Selection
     public void Declare(Declaration declaration)
     {
         var isPlainList = List is not null && Condition is null && Added.IsEmpty && Steps.IsEmpty;
-        if (isPlainList && List!.Expression == "value") declaration.Set("envelope", "\"list\"");
+        if (isPlainList && List!.Expression == "value") declaration.Set("envelope", "list");
         else if (isPlainList && List!.Expression == $"value.{List.Name}" && List.Name is not ("object" or "list"))
-            declaration.Set("envelope", Declaration.Text(List.Name), "The field that contains the list of items.");
-        else if (Transform is { } transform) declaration.Set("transform", Declaration.Text(transform), string.Join(' ', Reasons));
+            declaration.Set("envelope", List.Name, "The field that contains the list of items.");
+        else if (Transform is { } transform) declaration.Set("transform", transform, string.Join(' ', Reasons));
     }
 }

@@ -27,54 +27,98 @@ internal sealed class SeriesSuggestion(Readings readings)
     {
         var numbers = readings.Numbers.ToList();
         var powers = numbers.FindAll(number => ChargingHints.IsPower(number.Path));
-        var power = powers.Where(number => !ChargingHints.IsPeak(number.Path))
-            .OrderBy(number => ChargingHints.IsPhase(number.Path)).ThenByDescending(number => number.Distinct > 1).FirstOrDefault();
         var energies = numbers.FindAll(number => ChargingHints.IsEnergy(number.Path) && !ChargingHints.IsStart(number.Path));
-        var counter = energies.Where(IsCounter).OrderBy(number => ChargingHints.IsPhase(number.Path)).ThenByDescending(number => number.Max).FirstOrDefault();
-        if (power is null && energies.Count == 0) counter = numbers.Find(IsUnnamedCounter);
-        var main = counter ?? power ?? energies.FirstOrDefault();
-        if (main is null || (periodMs > HourMs && counter is null)) return null;
+        var power = FindPower(powers);
+        var counter = power is null && energies.Count == 0 ? numbers.Find(IsUnnamedCounter) : FindCounter(energies);
+        if (counter is not null && !readings.HasGun && !energies.Contains(counter)) return DeclareOtherCounter(counter);
+        if (counter is not null) return DeclarePower(counter, Meaning.Counter, energies, powers);
+        if (periodMs > HourMs) return null;
+        if (power is not null) return DeclarePower(power, Meaning.Power, powers, powers);
+        return energies is [var amount, ..] ? DeclarePower(amount, Meaning.Amount, energies, powers) : null;
+    }
 
-        var meaning = main == counter ? Meaning.Counter : main == power ? Meaning.Power : Meaning.Amount;
-        if (!readings.HasGun && counter is not null && !energies.Contains(counter)) return DeclareOtherCounter(counter);
-        var from = SumOfPhases(main, meaning == Meaning.Power ? powers : energies);
-        var (scale, unit) = readings.UnitOf(main, Rate(main, meaning) > (readings.HasGun ? 1_500 : 5_000), meaning != Meaning.Power);
-        var options = meaning == Meaning.Counter ? "\"kind\": \"counter\", \"aggregate\": \"rate\""
-            : IsHourly ? ""
-            : meaning == Meaning.Amount ? "\"kind\": \"delta\", \"aggregate\": \"rate\""
-            : Gauge("mean");
-        List<string> series = [Readings.Entry(from, PowerName(readings, "Avg"), options, scale)];
-        // A constant maximum is a rating, not a measurement.
-        var peak = powers.Find(number => ChargingHints.IsPeak(number.Path) && readings.Tracks.Exists(track => Readings.Steps([track], number).Exists(Changes)))
-            ?? (options.Length > 0 ? power : null);
+    private static FieldProfile? FindPower(List<FieldProfile> powers) => powers
+        .Where(number => !ChargingHints.IsPeak(number.Path))
+        .OrderBy(number => ChargingHints.IsPhase(number.Path))
+        .ThenByDescending(number => number.Distinct > 1)
+        .FirstOrDefault();
+
+    private FieldProfile? FindCounter(List<FieldProfile> energies) => energies
+        .Where(IsCounter)
+        .OrderBy(number => ChargingHints.IsPhase(number.Path))
+        .ThenByDescending(number => number.Max)
+        .FirstOrDefault();
+
+    // A constant maximum is a rating, not a measurement.
+    private FieldProfile? FindPeak(List<FieldProfile> powers) =>
+        powers.Find(number => ChargingHints.IsPeak(number.Path) && Readings.Steps(readings.Tracks, number).Exists(step => step.From != step.To));
+
+    /// <param name="siblings">The numbers of the same quantity as <paramref name="main"/>, which include its other phases.</param>
+    private Declaration DeclarePower(FieldProfile main, Meaning meaning, List<FieldProfile> siblings, List<FieldProfile> powers)
+    {
+        var (scale, unit) = readings.UnitOf(main, IsLarge(Rate(main, meaning)), isEnergy: meaning != Meaning.Power);
+        var average = AverageSeries(SumOfPhases(main, siblings), meaning) with { Scale = scale };
+        var isSampled = average.Kind is not null;
+        List<FieldEntry> series = [average];
+
+        var peak = FindPeak(powers) ?? (isSampled ? FindPower(powers) : null);
         if (peak is not null)
         {
-            var (peakScale, peakUnit) = peak == main ? (scale, "") : readings.UnitOf(peak, peak.Max > (readings.HasGun ? 1_500 : 5_000), isEnergy: false);
-            series.Add(Readings.Entry(peak == main ? from : SumOfPhases(peak, powers), PowerName(readings, "Max"),
-                options.Length > 0 ? Gauge("max") : "", peakScale));
-            unit += peakUnit;
+            var maximum = new FieldEntry(average.From, PowerName(readings, "Max")) { Scale = scale };
+            if (peak != main)
+            {
+                var (peakScale, peakUnit) = readings.UnitOf(peak, IsLarge(peak.Max), isEnergy: false);
+                maximum = maximum with { From = SumOfPhases(peak, powers), Scale = peakScale };
+                unit += peakUnit;
+            }
+
+            series.Add(isSampled ? Gauge(maximum, "max") : maximum);
         }
 
-        (selection, var hasTotal) = ConnectorZero.Separate(readings, selection, main, from, meaning == Meaning.Counter);
-        var declaration = readings.Declare(ShippedNames.Power, "power", selection);
+        var separated = ConnectorZero.Separate(readings, selection, main, average.From, meaning == Meaning.Counter);
+        var total = separated.HasTotal ? average with { From = ConnectorZero.TotalField, As = "outputPowerPerStationAvg" } : null;
+        var declaration = readings.Declare(ShippedNames.Power, "power", separated.Selection);
         declaration.Priority = meaning == Meaning.Counter ? 0 : 1;
         readings.DeclareTime(declaration, periodMs ?? 0);
-        if (meaning == Meaning.Amount || options.Length == 0) DeclareAlignment(declaration, canAlign: options.Length == 0);
-        var omitted = numbers.Where(number => number != main && number != peak && !ChargingHints.IsPhase(number.Path)).Select(number => number.Path).ToList();
-        if (omitted.Count > 0) declaration.Remark($"The grid omits {string.Join(", ", omitted)}. Add a series for each number that your modules need.");
-        readings.DeclareGrid(declaration, PowerNames, series,
-            $"{Explain(main, meaning)} Values: {main.Path} {FieldList.Remark(main, readings.Items.Count)}. The series give them in kW.{unit}",
-            hasTotal ? Readings.Entry(ConnectorZero.TotalField, "outputPowerPerStationAvg", options, scale) : null);
+        if (meaning == Meaning.Amount || !isSampled) DeclareAlignment(declaration, canAlign: !isSampled);
+        RemarkOmitted(declaration, main, peak);
+        var values = FieldList.Remark(main, readings.Items.Count);
+        var why = $"{Explain(main, meaning)} Values: {main.Path} {values}. The series give them in kW.{unit}";
+        readings.DeclareGrid(declaration, PowerNames, series, why, total);
         return declaration;
     }
 
-    private static bool Changes((double From, double To) step) => step.From != step.To;
+    private FieldEntry AverageSeries(string from, Meaning meaning)
+    {
+        var series = new FieldEntry(from, PowerName(readings, "Avg"));
+        return meaning switch
+        {
+            Meaning.Counter => series with { Kind = "counter", Aggregate = "rate" },
+            _ when IsHourly => series,
+            Meaning.Amount => series with { Kind = "delta", Aggregate = "rate" },
+            _ => Gauge(series, "mean"),
+        };
+    }
+
+    // A gun or a station does not reach such a power in kW, so the unit must be W.
+    private bool IsLarge(double power) => power > (readings.HasGun ? 1_500 : 5_000);
+
+    private void RemarkOmitted(Declaration declaration, FieldProfile main, FieldProfile? peak)
+    {
+        var omitted = readings.Numbers
+            .Where(number => number != main && number != peak && !ChargingHints.IsPhase(number.Path))
+            .Select(number => number.Path)
+            .ToList();
+        if (omitted.Count == 0) return;
+        declaration.Remark($"The grid omits {string.Join(", ", omitted)}. Add a series for each number that your modules need.");
+    }
 
     private Declaration DeclareOtherCounter(FieldProfile counter)
     {
         var declaration = readings.Declare(null, "counter", selection);
         readings.DeclareTime(declaration, 0);
-        readings.DeclareGrid(declaration, ("times", "keys"), [Readings.Entry(counter.Path, FieldNameHints.Last(counter.Path), "\"kind\": \"counter\"")],
+        var series = new FieldEntry(counter.Path, FieldNameHints.Last(counter.Path)) { Kind = "counter" };
+        readings.DeclareGrid(declaration, ("times", "keys"), [series],
             $"Uncertain: {counter.Path} only grows, so it is read as a counter, and the grid holds its increase per hour. If it counts energy, "
                 + $"use \"as\": \"{PowerName(readings, "Avg")}\", \"aggregate\": \"rate\" and a \"scale\" to kWh.");
         return declaration;
@@ -101,8 +145,8 @@ internal sealed class SeriesSuggestion(Readings readings)
 
     private long MaxGapMs => Math.Max(DefaultMaxGapMs, (2 * IntervalMs + MinuteMs - 1) / MinuteMs * MinuteMs);
 
-    private string Gauge(string aggregate) =>
-        $"\"kind\": \"gauge\", \"aggregate\": \"{aggregate}\"{(MaxGapMs > DefaultMaxGapMs ? $", \"maxGap\": \"{DurationText.Of(MaxGapMs)}\"" : "")}";
+    private FieldEntry Gauge(FieldEntry series, string aggregate) =>
+        series with { Kind = "gauge", Aggregate = aggregate, MaxGapMs = MaxGapMs > DefaultMaxGapMs ? MaxGapMs : null };
 
     // The value of an interval cannot be known at its start, so a row that is sent at its own time is labeled with the end.
     private void DeclareAlignment(Declaration declaration, bool canAlign)
@@ -110,7 +154,7 @@ internal sealed class SeriesSuggestion(Readings readings)
         if (readings.Time is not { } time || periodMs is not { } period) return;
         var isPrompt = readings.Items.Count(item => readings.Sample.Records[item.Record].TimestampMs - readings.TimeOf(item) is { } delay
             && Math.Abs(delay) < period / 4) * 2 > readings.Items.Count;
-        if (canAlign && ChargingHints.IsStop(time.Path)) declaration.Set("align", "\"end\"", $"{time.Path} is the end of the hour.");
+        if (canAlign && ChargingHints.IsStop(time.Path)) declaration.Set("align", "end", $"{time.Path} is the end of the hour.");
         else if (isPrompt || ChargingHints.IsStop(time.Path))
         {
             declaration.Remark($"Uncertain: {time.Path} is read as the start of an interval, but may be its end. "

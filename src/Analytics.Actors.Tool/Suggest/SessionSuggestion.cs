@@ -26,14 +26,16 @@ internal static class SessionSuggestion
         if (end is null) return [];
 
         var selection = readings.Selection;
-        var (first, last) = (energies.Find(number => ChargingHints.IsStart(number.Path)), energies.Find(number => ChargingHints.IsStop(number.Path)));
+        var first = energies.Find(number => ChargingHints.IsStart(number.Path));
+        var last = energies.Find(number => ChargingHints.IsStop(number.Path));
         var amount = energies.Where(number => number != first && number != last).OrderBy(number => ChargingHints.Has(number.Path, "meter", "register"))
             .FirstOrDefault();
         var energy = amount?.Path ?? "meterDifference";
         if (amount is null)
         {
             if (first is null || last is null) return [];
-            var (from, to) = (JmesText.Path(first.Path), JmesText.Path(last.Path));
+            var from = JmesText.Path(first.Path);
+            var to = JmesText.Path(last.Path);
             selection = selection.Then($"{to} && {from} && merge(@, {{{energy}: to_number({to}) - to_number({from})}})",
                 $"The energy is {last.Path} minus {first.Path}.");
         }
@@ -41,7 +43,8 @@ internal static class SessionSuggestion
         var largest = amount?.Max ?? readings.Items.Max(item => Readings.NumberOf(item, last!) - Readings.NumberOf(item, first!)) ?? 0;
         var (scale, unit) = readings.UnitOf(amount ?? last!, largest > 1_500, isEnergy: true);
         var charged = ends.Find(time => time != end && IsOfCharging(time.Path)) ?? end;
-        var (until, gridSelection) = (charged.Path, selection);
+        var until = charged.Path;
+        var gridSelection = selection;
         if (charged != end && charged.Count < end.Count)
         {
             until = "chargingUntil";
@@ -53,37 +56,34 @@ internal static class SessionSuggestion
             && (id is null || id.Path == "id" || id.Distinct < id.Count);
         var grid = readings.Declare(ShippedNames.Power, "power", gridSelection);
         grid.Priority = 2;
-        grid.Set("time", Declaration.Text(start.Path));
+        grid.Set("time", start.Path);
         readings.DeclareZone(grid, end, 0);
         if (!areIntervals)
         {
-            if (id is not null) grid.Set("id", Declaration.Text(id.Path), "A session that is sent again replaces its earlier version.");
+            if (id is not null) grid.Set("id", id.Path, "A session that is sent again replaces its earlier version.");
             else grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once.");
-            grid.Set("lateness", "\"7d\"", "A session arrives long after its start.");
-            grid.Set("fill", "\"zero\"", "An hour without a session has no load.");
+            grid.Set("lateness", "7d", "A session arrives long after its start.");
+            grid.Set("fill", "zero", "An hour without a session has no load.");
         }
 
-        var options = $"\"kind\": \"delta\", \"until\": {Declaration.Text(until)}, \"aggregate\": \"rate\"";
-        readings.DeclareGrid(grid, SeriesSuggestion.PowerNames, [Readings.Entry(energy, SeriesSuggestion.PowerName(readings, "Avg"), options, scale)],
+        var series = new FieldEntry(energy, SeriesSuggestion.PowerName(readings, "Avg")) { Kind = "delta", Until = until, Aggregate = "rate", Scale = scale };
+        readings.DeclareGrid(grid, SeriesSuggestion.PowerNames, [series],
             $"The energy of each {(areIntervals ? "interval" : "session")} is spread evenly from {start.Path} to {charged.Path}, in kW.{unit}");
         if (areIntervals) return [grid];
 
         var orders = readings.Declare(ShippedNames.Orders, "sessions", selection);
-        if (readings.Time is { } sent && sent != start && !ends.Contains(sent)) orders.Set("time", Declaration.Text(sent.Path));
+        if (readings.Time is { } sent && sent != start && !ends.Contains(sent)) orders.Set("time", sent.Path);
         readings.DeclareZone(orders, end, 0);
-        orders.Set("mode", "\"second\"");
-        orders.Set("window", "2");
-        orders.Set("shape", "{ \"kind\": \"orders\", \"member\": \"car_order\" }");
-        const string LocalTime = "\"type\": \"localTime\"";
-        string?[] fields =
-        [
-            Readings.Entry((id ?? start).Path, "transactionSerialNo", id is null ? LocalTime : ""),
-            readings.Keys is [.., var gun] ? Readings.Entry(gun.Path, "gunNo") : null,
-            readings.Keys is [var charger, _] ? Readings.Entry(charger.Path, "hostCode") : null,
-            Readings.Entry(start.Path, "startChargeTime", LocalTime), Readings.Entry(end.Path, "endChargeTime", LocalTime),
-            Readings.Entry(energy, "chargedEnergy", "\"type\": \"number\"", scale),
-        ];
-        orders.Set("fields", $"[\n  {string.Join(",\n  ", fields.OfType<string>())}\n]",
+        orders.Set("mode", "second");
+        orders.Set("window", 2);
+        orders.Set("shape", Declaration.Shape("orders").With("member", "car_order").Inline());
+        List<FieldEntry> fields = [new((id ?? start).Path, "transactionSerialNo") { Type = id is null ? "localTime" : null }];
+        if (readings.Keys is [.., var gun]) fields.Add(new(gun.Path, "gunNo"));
+        if (readings.Keys is [var charger, _]) fields.Add(new(charger.Path, "hostCode"));
+        fields.Add(new(start.Path, "startChargeTime") { Type = "localTime" });
+        fields.Add(new(end.Path, "endChargeTime") { Type = "localTime" });
+        fields.Add(new(energy, "chargedEnergy") { Type = "number", Scale = scale });
+        orders.Set("fields", DeclaredValue.Lines(fields.Select(entry => entry.ToValue())),
             $"The fields that customer_mining reads, with the energy in kWh.{unit}");
         return [grid, orders];
 

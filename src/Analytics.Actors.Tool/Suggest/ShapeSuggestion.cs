@@ -27,8 +27,8 @@ internal sealed partial class ShapeSuggestion(
             .GroupBy(member => member.Number.Groups["prefix"].Value).MaxBy(group => group.Count());
         if (run is null || run.Count() < NumberedMin) return false;
         var count = run.Max(member => int.Parse(member.Number.Groups["number"].Value, System.Globalization.CultureInfo.InvariantCulture));
-        declaration.Set("shape", $"{{ \"kind\": \"tariff\", \"member\": {InputName}, \"prefix\": {Declaration.Text(run.Key)}, \"count\": {count} }}",
-            $"Combines {run.Key}1 to {run.Key}{count} into one list.");
+        var shape = Declaration.Shape("tariff").With("member", InputName).With("prefix", run.Key).With("count", count);
+        declaration.Set("shape", shape.Inline(), $"Combines {run.Key}1 to {run.Key}{count} into one list.");
         MergePartial(device: null);
         SetFields(members.Where(member => member.IsScalar && !run.Any(numbered => numbered.Member == member)));
         return true;
@@ -41,9 +41,9 @@ internal sealed partial class ShapeSuggestion(
         var start = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsStart(member.Path));
         if (session is null || start is null) return false;
         if (StartsAgain(session.Path, start.Path)) return Validity(session.Path, start.Path);
-        declaration.Set("mode", "\"second\"", $"Each {session.Path} identifies a charging session. Items from the same second are grouped.");
-        declaration.Set("window", "2");
-        declaration.Set("shape", $"{{ \"kind\": \"orders\", \"member\": {InputName} }}");
+        declaration.Set("mode", "second", $"Each {session.Path} identifies a charging session. Items from the same second are grouped.");
+        declaration.Set("window", 2);
+        declaration.Set("shape", Declaration.Shape("orders").With("member", InputName).Inline());
         return true;
     }
 
@@ -55,11 +55,10 @@ internal sealed partial class ShapeSuggestion(
     private bool Validity(string id, string start)
     {
         var end = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsEnd(member.Path));
-        var until = end is null ? "" : $", \"until\": {Declaration.Text(end.Path)}";
-        declaration.Set("shape", $"{{ \"kind\": \"tariff\", \"member\": {InputName}, \"from\": {Declaration.Text(start)}{until} }}",
-            $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
+        var shape = Declaration.Shape("tariff").With("member", InputName).With("from", start).With("until", end?.Path);
+        declaration.Set("shape", shape.Inline(), $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
         // Prices stand in lists and objects of any kind: all of it counts.
-        declaration.Set("fields", Declaration.List(members.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
+        declaration.Set("fields", DeclaredValue.List(members.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
         return true;
     }
 
@@ -72,17 +71,17 @@ internal sealed partial class ShapeSuggestion(
             var series = members.Where(member => member != keys && member.Lists > 0 && AreParallel(keys.Path, member.Path)).ToList();
             if (series.Count == 0 || time is null) continue;
             var numbered = series.All(member => AreNumbers(member.Path)) ? series : [];
-            var keysText = $"\"keys\": {Declaration.Text(keys.Path)}, \"times\": {Declaration.Text(FieldNameHints.Last(time.Path))}";
             var doubt = IsDistinct(keys.Path) ? "" : $" Uncertain: {keys.Path} contains duplicates in some items.";
             if (periodMs is { } period && numbered.Count > 0)
             {
-                SetGrid(period, $"{keysText},\n  \"series\": {Declaration.List(series.Select(member => member.Path))}", series, doubt);
+                SetGrid(period, keys, series, doubt);
                 return true;
             }
 
             if (periodMs is { } every) SetWeek(every);
-            declaration.Set("shape", $"{{ \"kind\": \"aligned\", {keysText},\n  \"series\": {Declaration.List(series.Select(member => member.Path))} }}",
-                $"Parallel lists with one value per entry of {keys.Path}.{doubt}");
+            var shape = Declaration.Shape("aligned").With("keys", keys.Path).With("times", TimesName);
+            shape.NewLine().With("series", Paths(series));
+            declaration.Set("shape", shape.Inline(), $"Parallel lists with one value per entry of {keys.Path}.{doubt}");
             return true;
         }
 
@@ -106,9 +105,9 @@ internal sealed partial class ShapeSuggestion(
 
         var most = stations.Max(items => Ids(items, device.Path).Distinct().Count());
         if (!MergePartial(device.Path))
-            declaration.Set("mode", "\"device\"", $"A station has up to {most} values of {device.Path}. The window keeps the latest item for each.");
-        declaration.Set("device", Declaration.Text(device.Path));
-        declaration.Set("shape", $"{{ \"kind\": \"devices\", \"member\": {InputName} }}",
+            declaration.Set("mode", "device", $"A station has up to {most} values of {device.Path}. The window keeps the latest item for each.");
+        declaration.Set("device", device.Path);
+        declaration.Set("shape", Declaration.Shape("devices").With("member", InputName).Inline(),
             device.Repeated ? "" : "Uncertain: no device occurs twice in the sample.");
         SetFields(members.Where(member => member != form.Station));
         return true;
@@ -117,7 +116,7 @@ internal sealed partial class ShapeSuggestion(
     private bool Rows()
     {
         if (periodMs is not { } period || !Numbers.Any()) return false;
-        SetGrid(period, $"\"times\": {Declaration.Text(FieldNameHints.Last(time!.Path))}", [], "");
+        SetGrid(period, keys: null, [], "");
         return true;
     }
 
@@ -127,13 +126,15 @@ internal sealed partial class ShapeSuggestion(
         if (list is null) return false;
         var inside = form.Items.Select(item => FieldProfile.At(item.Json, list.Path)).OfType<JsonElement>()
             .Where(entries => entries.ValueKind == JsonValueKind.Array).SelectMany(entries => entries.EnumerateArray()).Take(50_000).ToList();
-        declaration.Set("shape", $"{{ \"kind\": \"columns\", \"list\": {Declaration.Text(list.Path)} }}",
+        declaration.Set("shape", Declaration.Shape("columns").With("list", list.Path).Inline(),
             "Each item has a station id and a list. The module input has one list per field of the list's entries.");
         if (FieldList.Write(FieldProfile.Of(inside), inside.Count, hasTypes: true) is { } fields) declaration.Set("fields", fields);
         return true;
     }
 
-    private string InputName => Declaration.Text(FieldNameHints.InputName(topic));
+    private string InputName => FieldNameHints.InputName(topic);
+
+    private string TimesName => FieldNameHints.Last(time!.Path);
 
     private IEnumerable<FieldProfile> Numbers =>
         members.Where(member => member != form.Station && member != time && member.IsNumber && FieldNameHints.DeviceRank(member.Path) < 0);
@@ -142,28 +143,34 @@ internal sealed partial class ShapeSuggestion(
     private IEnumerable<int> RowsPerRecord => byStation.Take(StationsMax).SelectMany(rows => rows.GroupBy(row => row.Record)).Select(rows => rows.Count());
 
     private void SetWeek(long period) =>
-        declaration.Set("window", $"{RowTimes.RowsOfAWeek(period)}",
+        declaration.Set("window", RowTimes.RowsOfAWeek(period),
             $"One row per record, every {DurationText.Of(period)}. The window keeps one week of rows as lists.");
 
-    private void SetGrid(long period, string inside, IEnumerable<FieldProfile> series, string doubt)
+    private static DeclaredValue Paths(IEnumerable<FieldProfile> profiles) => DeclaredValue.List(profiles.Select(profile => profile.Path));
+
+    private void SetGrid(long period, FieldProfile? keys, List<FieldProfile> series, string doubt)
     {
         var rows = Math.Max(RowsPerRecord.Max(), RowTimes.RowsOfAWeek(period));
-        declaration.Set("mode", "\"merge\"", "");
-        declaration.Set("window", $"{rows}", $"The number of rows to keep. Each row covers {DurationText.Of(period)}.");
-        declaration.Set("period", $"\"{DurationText.Of(period)}\"", "Inferred from the times of the rows.");
-        var single = Numbers.Any() ? $",\n  \"rowSeries\": {Declaration.List(Numbers.Select(member => member.Path))}" : "";
+        declaration.Set("mode", "merge");
+        declaration.Set("window", rows, $"The number of rows to keep. Each row covers {DurationText.Of(period)}.");
+        declaration.Set("period", DurationText.Of(period), "Inferred from the times of the rows.");
+        var shape = Declaration.Shape("grid").With("keys", keys?.Path).With("times", TimesName);
+        if (series.Count > 0) shape.NewLine().With("series", Paths(series));
+        if (Numbers.Any()) shape.NewLine().With("rowSeries", Paths(Numbers));
         var sizes = series.Concat(Numbers).Select(
             member => $"{FieldNameHints.Last(member.Path)} {FieldList.Remark(member, form.Items.Count)}{Missing(member)}");
-        declaration.Set("shape", $"{{\n  \"kind\": \"grid\", {inside}{single}\n}}", $"Values: {string.Join("; ", sizes)}.{doubt}");
-        var others = members.Except([form.Station!, time!, .. series, .. Numbers]).Select(member => member.Path)
-            .Where(path => !inside.Contains(Declaration.Text(path), StringComparison.Ordinal)).ToList();
+        declaration.Set("shape", shape.Block(), $"Values: {string.Join("; ", sizes)}.{doubt}");
+        var others = members.Except([form.Station!, time!, .. series, .. Numbers])
+            .Select(member => member.Path)
+            .Where(path => path != keys?.Path && path != TimesName)
+            .ToList();
         if (others.Count > 0)
             declaration.Remark($"The numeric grid omits {string.Join(", ", others)}. To keep all fields, remove \"period\" and \"shape\".");
     }
 
     // Protobuf leaves out zeros.
     private string Missing(FieldProfile member) => member.Count == form.Items.Count ? ""
-        : $" (uncertain: if a missing value means 0, use {{ \"from\": {Declaration.Text(member.Path)}, \"default\": 0 }})";
+        : $" (uncertain: if a missing value means 0, use {new FieldEntry(member.Path) { Default = 0 }.ToValue()})";
 
     // Some senders leave out what has not changed.
     private bool MergePartial(string? device)
@@ -179,7 +186,7 @@ internal sealed partial class ShapeSuggestion(
         }
 
         if (partial * 20 <= all) return false;
-        declaration.Set("mode", "\"merge\"", "Some items are partial updates that contain only the changed fields.");
+        declaration.Set("mode", "merge", "Some items are partial updates that contain only the changed fields.");
         return true;
     }
 

@@ -23,7 +23,7 @@ internal static class StateSuggestion
             ConnectorZero.Separate(readings, readings.Selection, null, status.Path, isCounter: false).Selection);
         readings.DeclareTime(declaration, 0);
         readings.DeclareGrid(declaration, ("occupancyTime", "occupancyGunNo"),
-            [Readings.Entry(status.Path, "occupancy", $"\"kind\": \"state\", \"in\": {Declaration.List(counted)}")],
+            [new FieldEntry(status.Path, "occupancy") { Kind = "state", In = counted }],
             $"Each {status.Path} holds until the next one. The series is the share of each hour in the listed states, from 0 to 1. "
                 + $"The sample has the states {string.Join(", ", states)}.{doubt}");
         return declaration;

@@ -55,11 +55,17 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
     /// <summary>Builds a pipeline of the declarations, with a module for each of them.</summary>
     private static PipelineConfiguration Pipeline(string declarations, List<LastInputs> readers, LocalClock clock)
     {
-        var modules = readers.Select(reader => $$""" "{{reader.Name}}": { "topics": [{{Declaration.Text(reader.Declaration)}}], "batch": "none" } """);
+        var modules = new DeclaredValue.ObjectBuilder();
+        foreach (var reader in readers)
+        {
+            var module = new DeclaredValue.ObjectBuilder().With("topics", DeclaredValue.List([reader.Declaration])).With("batch", "none");
+            modules.With(reader.Name, module.Inline());
+        }
+
         var text = $$"""
             { "topics": {
             {{declarations}} },
-              "modules": { {{string.Join(',', modules)}} } }
+              "modules": {{modules.Inline()}} }
             """;
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "the suggested topic");
         return reading.Configuration is { } pipeline

@@ -22,7 +22,10 @@ internal sealed class TopicSuggestion
 
     private TopicSuggestion(string topic, Sample sample, LocalClock clock, string? type)
     {
-        (this.topic, this.sample, this.clock, declaration) = (type ?? topic, sample, clock, new Declaration(topic) { Purpose = type ?? "data" });
+        this.topic = type ?? topic;
+        this.sample = sample;
+        this.clock = clock;
+        declaration = new Declaration(topic) { Purpose = type ?? "data" };
         form = RecordLayout.Of(sample);
         byStation = form.Items.Where(item => form.StationOf(item) is not null).ToLookup(item => form.StationOf(item)!, StringComparer.Ordinal);
         time = form.Members.Where(member => member.IsScalar && member.Times > member.Count * 0.8 && member.Count * 2 > form.Items.Count)
@@ -46,25 +49,31 @@ internal sealed class TopicSuggestion
     private void DeclareEnvelope()
     {
         if (form.Envelope is [{ Kind: EnvelopeKind.Object }]) return;
-        var names = form.Envelope.Select(envelope => envelope.Member is { } member
-            ? member is "object" or "list" ? $"{{ \"member\": \"{member}\" }}" : Declaration.Text(member)
-            : $"\"{envelope.Kind.ToString().ToLowerInvariant()}\"").ToList();
-        declaration.Set("envelope", names.Count == 1 ? names[0] : $"[{string.Join(", ", names)}]",
+        var forms = form.Envelope.Select(ValueOf).ToList();
+        declaration.Set("envelope", forms is [var only] ? only : DeclaredValue.List(forms),
             form.Envelope[0].Member is null ? "" : "The field that contains the list of items.");
     }
+
+    private static DeclaredValue ValueOf(EnvelopeForm envelope) => envelope.Member switch
+    {
+        null => DeclaredValue.Of(envelope.Kind.ToString().ToLowerInvariant()),
+        // As plain strings, these field names would be read as envelope kinds.
+        "object" or "list" => new DeclaredValue.ObjectBuilder().With("member", envelope.Member).Inline(),
+        var name => DeclaredValue.Of(name),
+    };
 
     private void DeclareGlobal()
     {
         var lists = form.Members.Where(member => member.ObjectLists > 0 && !member.Path.Contains('.', StringComparison.Ordinal))
-            .Select(member => Declaration.Text(member.Path)).ToList();
-        declaration.Set("scope", "\"global\"", KeyHint is { } keys ? $"Uncertain: no field contains a station id{keys}."
+            .Select(member => DeclaredValue.Of(member.Path)).ToList();
+        declaration.Set("scope", "global", KeyHint is { } keys ? $"Uncertain: no field contains a station id{keys}."
             : form.Envelope[0].Member is null && lists.Count > 0
             ? $"Uncertain: no field contains a station id. If the entries of {string.Join(" or ", lists)} do, set \"envelope\" to that list "
                 + "and \"station\" to the path of the id in an entry."
             : "No field contains a station id, so the data applies to all stations.");
         var fields = Fields(form.Members);
         if (form.Envelope[0].Member is { } list)
-            declaration.Set("shape", $"{{ \"kind\": \"columns\", \"list\": {Declaration.Text(list)} }}", "The module input has one list per field.");
+            declaration.Set("shape", Declaration.Shape("columns").With("list", list).Inline(), "The module input has one list per field.");
         if (fields is not null) declaration.Set("fields", fields);
     }
 
@@ -73,7 +82,7 @@ internal sealed class TopicSuggestion
         var station = form.Station!;
         var others = form.Members.Where(member => member != station && member.IsScalar && FieldNameHints.StationRank(member.Path) > FieldNameHints.Unlikely)
             .Select(member => $"{member.Path} ({member.Distinct:#,0} distinct)").ToList();
-        declaration.Set("station", Declaration.Text(station.Path),
+        declaration.Set("station", station.Path,
             $"{byStation.Count:#,0} {(byStation.Count == 1 ? "station" : "stations")}. The field is present {Share(station.Count)}."
                 + (others.Count > 0 ? $" Uncertain: the station id could also be {string.Join(" or ", others)}." : "")
                 + (FieldNameHints.StationRank(station.Path) <= FieldNameHints.Unlikely ? $" Uncertain: no field name suggests a station id{KeyHint}." : ""));
@@ -95,11 +104,11 @@ internal sealed class TopicSuggestion
     private void DeclareTime(long periodMs)
     {
         var zone = ZoneSuggestion.Infer(sample, form.Items, time!, periodMs, clock);
-        declaration.Set("time", Declaration.Text(time!.Path), $"The event time. The field is present {Share(time.Count)}.{zone.Doubt}");
+        declaration.Set("time", time!.Path, $"The event time. The field is present {Share(time.Count)}.{zone.Doubt}");
         zone.Declare(declaration, remarkIfUnknown: false);
     }
 
-    private string? Fields(IEnumerable<FieldProfile> members) => FieldList.Write(members, form.Items.Count, hasTypes: true);
+    private DeclaredValue? Fields(IEnumerable<FieldProfile> members) => FieldList.Write(members, form.Items.Count, hasTypes: true);
 
     private long? TimeOf(SampleItem item) => RowTimes.WallClockMs(FieldProfile.At(item.Json, time!.Path));
 

@@ -29,7 +29,7 @@ internal sealed record ZoneSuggestion(LocalClock? Zone, long PeriodMs, string Do
         var doubt = offset != TimeSpan.Zero && PeriodMs >= 30 * 60_000
             ? $" Uncertain: add {DurationText.Of(PeriodMs)} to the offset if each row is sent at the end of its period."
             : "";
-        declaration.Set("timeZone", Declaration.Text(text),
+        declaration.Set("timeZone", text,
             $"Inferred from the record timestamps. For daylight saving time, use a zone name such as \"Europe/Berlin\".{doubt}");
     }
 }
