@@ -152,7 +152,7 @@ internal static class CommandLine
         private readonly List<double> seconds = [];
         private readonly HashSet<int> seeds = [];
         private int telemetryRuns;
-        private long parts, sentOn, uploads, revisions, timedOut, passivated, steered, streamed, fallbacks, virtualMs;
+        private long parts, sentOn, uploads, revisions, timedOut, passivated, steered, virtualMs;
 
         // Of all seeds: the same as before where a change has changed nothing of what is done.
         private ulong trace;
@@ -172,8 +172,6 @@ internal static class CommandLine
             timedOut += result.Checkers.BatchesTimedOut;
             passivated += result.Checkers.Passivated;
             steered += result.Checkers.StationCommands;
-            streamed += result.Checkers.Streams.RunsStreamed;
-            fallbacks += result.Checkers.Streams.Fallbacks;
             virtualMs += result.VirtualMs;
             trace ^= result.TraceHash;
         }
@@ -182,7 +180,7 @@ internal static class CommandLine
             $"{seeds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({parts} parts "
                 + $"applied, {sentOn} sent on by the shard that read them, {uploads} uploads, {revisions} of them revisions, {timedOut} batches by "
                 + $"deadline, {passivated} stations passivated, {steered} orders for stations, "
-                + $"{streamed} runs streamed, {fallbacks} fallbacks from streams, {telemetryRuns} telemetry runs; a seed "
+                + $"{telemetryRuns} telemetry runs; a seed "
                 + $"takes {seconds.Order().ElementAt(seconds.Count / 2):0.00} s in the median); trace {trace:x16}");
     }
 

@@ -40,7 +40,7 @@ internal sealed record Scenario
     /// <summary>The limits of the shared fetches. They are often so small that buffers fill, readers lag and fetches rewind.</summary>
     public required FetchLimits Fetching { get; init; }
 
-    /// <summary>The run has no faults and its shards stay in place, so the cluster must fetch each record once.</summary>
+    /// <summary>The run has no faults and its shards stay in place, so each node must fetch each record once.</summary>
     public bool IsCalm { get; init; }
 
     public static Scenario Draw(Random random, int? nodes)
@@ -72,7 +72,6 @@ internal sealed record Scenario
                 ProgressBytes = Small(2, random.Next(100, 1_000), 1_000_000),
                 NearOffsets = Small(2, random.Next(0, 3), 10),
                 BacklogOffsets = Small(2, random.Next(0, 3), 10),
-                InFlightBytes = Small(2, random.Next(100, 1_000), 10_000),
             },
         };
     }

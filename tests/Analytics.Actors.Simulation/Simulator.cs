@@ -116,8 +116,6 @@ internal static class Simulator
             world.Run(world.NowMs + 500);
         }
 
-        // The wait is long compared with a run, so only some runs include it.
-        if (world.Chance(0.2)) cluster.Checkers.Streams.VerifyStreamsResume();
         cluster.Stop();
         for (var waitedMs = 0; !cluster.IsStopped; waitedMs += 500)
         {
@@ -125,10 +123,10 @@ internal static class Simulator
             world.Run(world.NowMs + 500);
         }
 
-        // A late run may still be on its way, and a relay keeps its buffer until it notices that a subscriber is gone.
+        // A late run may still be on its way.
         for (var waitedMs = 0; waitedMs < 5_000 && cluster.Checkers.Buffers.Holders.Any(); waitedMs += 500) world.Run(world.NowMs + 500);
         cluster.Checkers.Buffers.Verify(cluster.Checkers.Report);
-        cluster.Checkers.Streams.VerifySharing();
+        cluster.Checkers.Fetches.VerifySharing();
         return true;
     }
 

@@ -29,9 +29,6 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
 
     private bool IsFull => bufferBytes > limits.BufferBytes;
 
-    /// <summary>True if all buffered runs hold the events of these shards.</summary>
-    public bool Covers(ShardSet shards) => buffer.All(run => run.Shards?.Includes(shards) ?? true);
-
     /// <summary>Continues at another offset.</summary>
     public void Seek(long offset)
     {
@@ -140,7 +137,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     private bool Needs(RunReader reader, RoutedRun run) =>
-        reader.PositionIn(opening) is { } position && position >= run.From && position < run.To && reader.Accepts(run);
+        reader.PositionIn(opening) is { } position && position >= run.From && position < run.To;
 
     private bool IsNeeded(RoutedRun run)
     {

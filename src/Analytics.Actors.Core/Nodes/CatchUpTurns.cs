@@ -27,7 +27,7 @@ internal sealed class CatchUpTurns(SourceOpening opening, BufferedFetch fetch, L
         var isInUse = false;
         foreach (var reader in readers)
         {
-            if (!reader.UsesCatchUpFetch || reader.PositionIn(opening) is not { } position || position >= frontStart) continue;
+            if (reader.PositionIn(opening) is not { } position || position >= frontStart) continue;
             HasLaggards = true;
             isInUse |= IsServed(position);
             if (reader.IsReady(opening)) waiting.Add((reader.Pace.IsSlow(nowMs), position));

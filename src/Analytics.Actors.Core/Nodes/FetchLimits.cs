@@ -1,6 +1,6 @@
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>The sizes and times that govern shared fetches and the streams between nodes. Only the simulator and tests change them.</summary>
+/// <summary>The sizes and times that govern shared fetches. Only the simulator and tests change them.</summary>
 internal sealed record FetchLimits
 {
     // A reader waits for a shared fetch at most this many times as long as it would need alone. Separate fetches then add about a tenth to the bytes.
@@ -25,18 +25,6 @@ internal sealed record FetchLimits
 
     /// <summary>The share of a shard's free capacity by which a turn may exceed the limit of its topic. Without it, a turn would be one record.</summary>
     public double TurnShare { get; init; } = 0.05;
-
-    /// <summary>The weight of the runs that a relay sends to one node before it needs an acknowledgement.</summary>
-    public long InFlightBytes { get; init; } = 16 * 1024 * 1024;
-
-    /// <summary>The interval between the heartbeats of relays and subscribers.</summary>
-    public long HeartbeatMs { get; init; } = 500;
-
-    /// <summary>A stream is given up after this time without a message from the other node.</summary>
-    public long SilenceMs { get; init; } = 2_000;
-
-    /// <summary>A stream is given up if the log has new records and the relay's fetch has not advanced for this time.</summary>
-    public long StallMs { get; init; } = 5_000;
 
     /// <summary>True if the reader at <paramref name="high"/> has so far to go to the end that it should wait for the one at <paramref name="low"/>.</summary>
     public bool ShareBacklog(long low, long high, long end) => end - high > BacklogOffsets && high - low <= WaitFactor * (end - high);

@@ -20,8 +20,6 @@ internal sealed class FetchSchedule
     /// <summary>When the earliest timer of a fetch is due, in ms.</summary>
     public long? DueMs { get; private set; }
 
-    public bool IsAnyTouched => isAnyTouched || touched.Count > 0;
-
     public SharedFetch? Find(TopicPartition partition) => fetches.GetValueOrDefault(partition);
 
     public void Add(SharedFetch fetch)
@@ -62,8 +60,7 @@ internal sealed class FetchSchedule
     public void TouchAll() => isAnyTouched = true;
 
     /// <summary>Returns true if a reader took a buffered run.</summary>
-    /// <param name="settled">Receives the fetches that were settled.</param>
-    public bool Settle(long nowMs, List<NodeEffect> effects, List<SharedFetch>? settled = null)
+    public bool Settle(long nowMs, List<NodeEffect> effects)
     {
         if (isAnyTouched || DueMs <= nowMs)
         {
@@ -80,7 +77,6 @@ internal sealed class FetchSchedule
         }
 
         if (hasTaken) first = (first + 1) % fetches.Count;
-        settled?.AddRange(touched);
         touched.Clear();
         (isAnyTouched, DueMs) = (false, null);
         foreach (var fetch in timed) DueMs = DueTimes.Earlier(DueMs, fetch.DueMs);

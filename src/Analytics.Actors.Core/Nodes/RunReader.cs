@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>A reader of a <see cref="SharedFetch"/>: a shard, one fetch stream of an executor, or another node.</summary>
+/// <summary>A reader of a <see cref="SharedFetch"/>: a shard, or one fetch stream of an executor.</summary>
 internal abstract class RunReader(ReaderPace pace)
 {
     public ReaderPace Pace => pace;
@@ -11,17 +11,11 @@ internal abstract class RunReader(ReaderPace pace)
     /// <summary>False if the reader is known to lag, so the front fetch never goes back for it.</summary>
     public virtual bool MayRewindFront => true;
 
-    /// <summary>False if the reader fetches for itself when it lags.</summary>
-    public virtual bool UsesCatchUpFetch => true;
-
     /// <summary>Returns the offset that the reader needs next, also under backpressure. Null if the reader cannot read this opening at all.</summary>
     public abstract long? PositionIn(SourceOpening opening);
 
     /// <summary>Returns true if the reader wants its next run now.</summary>
     public abstract bool IsReady(SourceOpening opening);
-
-    /// <summary>Returns false if the run lacks events that the reader needs.</summary>
-    public virtual bool Accepts(RoutedRun run) => true;
 
     /// <summary>
     /// Offers a run that contains the reader's position. Returns false if the reader takes none of it. A reader that keeps the run must retain it.

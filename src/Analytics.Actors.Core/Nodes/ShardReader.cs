@@ -27,8 +27,6 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits) : RunReader(n
     // A full shard is ready too. Only a partition with a fetched run can wait for a turn.
     public override bool IsReady(SourceOpening opening) => (waiting.Count == 0 || !waiting.Contains(opening.Partition)) && shard.MayRead(opening);
 
-    public override bool Accepts(RoutedRun run) => run.Covers(shard.Id);
-
     public override bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
     {
         var queue = Find(run.Partition.Topic);

@@ -44,12 +44,6 @@ internal sealed class SharedFetch
     /// <summary>When <see cref="Settle"/> must run even if nothing else happens, in ms.</summary>
     public long? DueMs => DueTimes.Earlier(front.DueMs, DueTimes.Earlier(behind.DueMs, turns.DueMs));
 
-    /// <summary>The first offset that the front fetch can still deliver; -1 if it has not started.</summary>
-    public long FrontStart => front.Start;
-
-    /// <summary>The next offset that the front fetch needs; -1 if it has not started.</summary>
-    public long FrontNext => front.Next;
-
     public void Add(RunReader reader, long nowMs)
     {
         readers.Add(reader);
@@ -69,15 +63,6 @@ internal sealed class SharedFetch
     {
         logEnd = Math.Max(logEnd, run.To + run.Behind);
         (stream == FetchStream.Front ? front : behind).Receive(run, nowMs, effects);
-    }
-
-    /// <summary>Fetches the buffered runs again if one of them was streamed without the events of these shards. Returns true in that case.</summary>
-    public bool RefetchUncovered(ShardSet shards)
-    {
-        var (isFrontCovered, isBehindCovered) = (front.Covers(shards), behind.Covers(shards));
-        if (!isFrontCovered) front.Seek(front.Start);
-        if (!isBehindCovered) behind.Seek(behind.Start);
-        return !(isFrontCovered && isBehindCovered);
     }
 
     /// <summary>Offers the buffered runs to the readers that are ready. Returns true if a reader took records.</summary>
@@ -105,8 +90,7 @@ internal sealed class SharedFetch
         behind.Stop(effects);
     }
 
-    /// <summary>True if many records follow the front fetch in the log.</summary>
-    public bool HasBacklog => front.IsStarted && logEnd - front.Next > limits.BacklogOffsets;
+    private bool HasBacklog => front.IsStarted && logEnd - front.Next > limits.BacklogOffsets;
 
     private static bool MayRewindFor(RunReader reader, long nowMs) => reader.MayRewindFront && !reader.Pace.IsSlow(nowMs);
 

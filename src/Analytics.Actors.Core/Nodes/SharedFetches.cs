@@ -8,7 +8,6 @@ internal sealed class SharedFetches(FetchLimits limits)
 {
     private readonly FetchSchedule fetches = new();
     private readonly List<ShardReader> readers = [];
-    private ShardSet shards = ShardSet.Empty;
 
     // The sum of the shards' warming versions. Null until a partition with warm history is opened.
     private int? warmingVersion;
@@ -41,13 +40,7 @@ internal sealed class SharedFetches(FetchLimits limits)
     {
         var reader = new ShardReader(shard, limits);
         readers.Add(reader);
-        shards = new ShardSet(readers.Select(running => running.Shard.Id.Value));
-        foreach (var fetch in fetches.All)
-        {
-            fetch.RefetchUncovered(shards);
-            Join(reader, fetch, nowMs);
-        }
-
+        foreach (var fetch in fetches.All) Join(reader, fetch, nowMs);
         fetches.TouchAll();
     }
 
@@ -55,19 +48,12 @@ internal sealed class SharedFetches(FetchLimits limits)
     {
         if (readers.Find(reader => reader.Shard == shard) is not { } ended) return;
         readers.Remove(ended);
-        shards = new ShardSet(readers.Select(running => running.Shard.Id.Value));
         fetches.TouchAll();
         foreach (var fetch in fetches.All) fetch.Remove(ended, effects);
     }
 
     /// <inheritdoc cref="FetchSchedule.Read"/>
-    public void Read(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects)
-    {
-        // A run that was streamed before a shard started must not stay in the buffer, or that shard would wait behind it.
-        var uncovered = run.Shards?.Includes(shards) == false ? fetches.Find(run.Partition) : null;
-        fetches.Read(run, stream, nowMs, effects);
-        if (uncovered?.RefetchUncovered(shards) == true) fetches.Touch(uncovered);
-    }
+    public void Read(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects) => fetches.Read(run, stream, nowMs, effects);
 
     /// <summary>Signals that a shard's messages to other shards have started or stopped limiting its reading.</summary>
     public void CapacityChanged() => fetches.TouchAll();

@@ -45,14 +45,6 @@ internal sealed class RecordChunk
         return added;
     }
 
-    /// <summary>Returns the next bytes of the chunk for the caller to fill. They are valid until their record is released.</summary>
-    public Memory<byte> Reserve(int length)
-    {
-        var reserved = buffer.AsMemory(used, length);
-        used += length;
-        return reserved;
-    }
-
     /// <summary>Gives records back: nobody reads their bytes any more. Giving back more than there are is an error.</summary>
     public void Release(int records = 1)
     {

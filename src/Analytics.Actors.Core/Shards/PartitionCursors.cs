@@ -150,7 +150,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     public PartitionCursor? Begin(RoutedRun run)
     {
         var log = Of(run.Partition);
-        return HasRules(run.Opening) && MayRead(run.Opening) && run.Covers(outputs.Shard) && log.Incarnation == run.Opening.Incarnation
+        return HasRules(run.Opening) && MayRead(run.Opening) && log.Incarnation == run.Opening.Incarnation
             && log.Received >= run.From && log.Received < run.To && MayTake(run.Version) ? log : null;
     }
 

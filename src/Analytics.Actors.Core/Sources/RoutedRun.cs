@@ -30,7 +30,7 @@ internal sealed class RoutedRun
     private int holders;
     private ReadOnlyMemory<byte> lastValue;
 
-    /// <summary>The opening with which the partition was read. A streamed run has none until <see cref="Bind"/>.</summary>
+    /// <summary>The opening with which the partition was read.</summary>
     public SourceOpening Opening { get; private set; } = null!;
 
     public TopicPartition Partition => Opening.Partition;
@@ -43,15 +43,12 @@ internal sealed class RoutedRun
     /// <summary>The last record before <see cref="To"/>; null where the run has none.</summary>
     public RecordDigest? Last { get; private set; }
 
-    /// <summary>The total size of the records' values. A streamed run reports the size of the original run.</summary>
+    /// <summary>The total size of the records' values.</summary>
     public long Bytes { get; private set; }
     public int RecordCount { get; private set; }
 
     /// <summary>An estimate of the memory that the complete run occupies. It is never 0.</summary>
     public long Weight => Bytes + (RecordCount * 100L) + 1;
-
-    /// <summary>The shards whose events a streamed run holds. Null if the run holds the events of all shards.</summary>
-    public ShardSet? Shards { get; private set; }
 
     /// <summary>The unparsed records of a keyed partition, which its only reader splits.</summary>
     public IReadOnlyList<LogRecord> Records => records;
@@ -89,7 +86,7 @@ internal sealed class RoutedRun
         }
     }
 
-    /// <summary>Returns the digest of the record at an offset. Null for a streamed run, which lacks the records' bytes.</summary>
+    /// <summary>Returns the digest of the record at an offset. Null if the run has no record there.</summary>
     public RecordDigest? DigestAt(long offset)
     {
         foreach (ref readonly var record in CollectionsMarshal.AsSpan(records))
@@ -98,12 +95,6 @@ internal sealed class RoutedRun
             if (record.Offset == offset) return RecordDigest.Of(record.TimestampMs, record.Value.Span);
         return null;
     }
-
-    /// <summary>True if the run holds everything that its offset range has for the shard.</summary>
-    public bool Covers(ShardId shard) => Shards?.Contains(shard.Value) ?? true;
-
-    /// <summary>Assigns the receiving node's opening to a streamed run.</summary>
-    public void Bind(SourceOpening opening) => Opening = opening;
 
     /// <summary>Adds a holder, which must call <see cref="Release"/> once. Holders on different threads only read the run.</summary>
     public void Retain() => Interlocked.Increment(ref holders);
@@ -126,7 +117,11 @@ internal sealed class RoutedRun
     internal void Begin(SourceOpening opening, long version, long from)
     {
         (Opening, Version, From, To) = (opening, version, from, from);
-        (Last, Bytes, RecordCount, Behind, Shards, holders) = (null, 0, 0, 0, null, 1);
+        Last = null;
+        Bytes = 0;
+        RecordCount = 0;
+        Behind = 0;
+        holders = 1;
         starts = [];
     }
 
@@ -175,19 +170,6 @@ internal sealed class RoutedRun
         if (isOutput && rules.IsApplied(record.Partition, origin)) return;
         rules.Route(record, Opening.Incarnation, routed);
         if (isOutput) outputs.Add((record.Offset, origin));
-    }
-
-    internal void AddStreamed(int shard, Manifest manifest) => routed.Manifests.Add((shard, manifest));
-
-    internal void AddStreamed(long offset, Origin origin) => outputs.Add((offset, origin));
-
-    /// <summary>Completes a run whose tables <see cref="RunDecoder"/> has filled. The run takes over one record of the chunk.</summary>
-    internal void EndStreamed(in StreamedRunHeader header, ShardSet shards, RecordChunk? chunk)
-    {
-        Begin(null!, header.Version, header.From);
-        (To, Last, Behind, Bytes, RecordCount, Shards) = (header.To, header.Last, header.Behind, header.Bytes, header.RecordCount, shards);
-        if (chunk is not null) chunks.Add((chunk, 1));
-        IndexRows(shards.Ids is [.., var highest] ? highest + 1 : 0);
     }
 
     /// <summary>Completes the run. Afterwards only <see cref="Trace"/> changes it, before any shard receives it.</summary>

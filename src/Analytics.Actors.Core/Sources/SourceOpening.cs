@@ -27,20 +27,5 @@ internal sealed record SourceOpening(TopicPartition Partition, int Incarnation, 
 
     public bool IsReadBy(ShardId shard) => (Reader ?? shard) == shard;
 
-    /// <summary>Computes a hash of everything in the opening that affects the content of runs. Nodes share runs only if their hashes are equal.</summary>
-    public ulong Fingerprint()
-    {
-        long[] values =
-            [Incarnation, WarmUntil, Barrier ?? -1, Reader?.Value ?? -1, .. Rules.Rules.SelectMany(rules => new[] { rules.FromOffset, rules.Version })];
-        // FNV-1a
-        var hash = 14695981039346656037;
-        foreach (var value in values)
-        {
-            for (var shift = 0; shift < 64; shift += 8) hash = (hash ^ (byte)(value >> shift)) * 1099511628211;
-        }
-
-        return hash;
-    }
-
     public SourcePartition Source => new(Partition.Topic, Incarnation, Partition.Partition);
 }

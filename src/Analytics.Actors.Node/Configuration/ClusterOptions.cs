@@ -16,8 +16,8 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
 
     public static readonly ClusterOptions Default = new(null, DefaultPort, [], null, null);
 
-    /// <summary>Whether the node shares the fetching of source partitions with the other nodes. If false, it fetches all of them from Kafka.</summary>
-    public bool Relay { get; init; } = true;
+    /// <summary>See <see cref="NodeOptions.WithoutEffect"/>.</summary>
+    public string WithoutEffect { get; init; } = "";
 
     internal static ClusterOptions Read(ConfigurationObject section)
     {
@@ -29,7 +29,7 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
             section.Find("host")?.Text("an address of this machine that the other nodes can reach", lengthMax: 253),
             (int)(section.Find("port")?.Integer(0, 65_535) ?? DefaultPort), ReadSeeds(section.Find("seeds")), certificate, key)
         {
-            Relay = section.Find("relay")?.Flag() ?? true,
+            WithoutEffect = section.Find("relay")?.Flag() is null ? "" : "cluster.relay",
         };
     }
 
@@ -40,7 +40,6 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
         if (Seeds.Count > 0) yield return ("cluster.seeds", string.Join(',', Seeds.Select(seed => $"{seed.Host}:{seed.Port}")));
         if (Certificate is not null) yield return ("cluster.certificate", Certificate);
         if (Key is not null) yield return ("cluster.key", Key);
-        if (!Relay) yield return ("cluster.relay", "false");
     }
 
     private static IReadOnlyList<DnsEndPoint> ReadSeeds(ConfigurationValue? value)

@@ -54,7 +54,7 @@ internal sealed record NodeOptions
 
     /// <summary>The configured settings that have no effect. They are accepted for compatibility with earlier releases.</summary>
     public IReadOnlyList<string> WithoutEffect =>
-        [.. new[] { Kafka.WithoutEffect, Commit.WithoutEffect, Limits.WithoutEffect,
+        [.. new[] { Kafka.WithoutEffect, Commit.WithoutEffect, Limits.WithoutEffect, Cluster.WithoutEffect,
             Roles is { Router: true, Shard: false } ? "the router role" : "" }.Where(given => given.Length > 0)];
     public DeadLetterOptions DeadLetters { get; init; } = new();
 

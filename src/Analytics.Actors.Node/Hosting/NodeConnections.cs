@@ -26,7 +26,7 @@ internal sealed class NodeConnections
         Store = store;
         Registrar = new ClusterRegistrar(parts.Store, identity, parts.Time, logger);
         var member = new ClusterSystemSettings(
-            TransportSetup.Of(options, Registrar.IsTrustedAsync), RelaySetup.ClusterRoles(context), options.Shards, options.StopDeadline, Registrar.Store,
+            TransportSetup.Of(options, Registrar.IsTrustedAsync), options.Roles.Names, options.Shards, options.StopDeadline, Registrar.Store,
             parts.Logging, parts.Akka, parts.MembershipTime);
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
         Lookup = new PositionLookup(parts.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);

@@ -29,7 +29,7 @@ internal static class NodeShutdown
             running.Executors.Dispose();
         }
 
-        if (await deadline.WithinAsync(0.95, running?.Sources?.StopFetchingAsync(), connections.Brokers.DisposeAsync().AsTask())
+        if (await deadline.WithinAsync(0.95, running?.Sources?.Hub.DisposeAsync().AsTask(), connections.Brokers.DisposeAsync().AsTask())
             .ConfigureAwait(false))
         {
             running?.Pool?.Dispose();

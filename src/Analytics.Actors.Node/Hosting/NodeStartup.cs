@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Relay;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
@@ -101,7 +100,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Outputs = outputs,
             Pool = pool,
             Sources = sources,
-            Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub, sources.Opener, () => settings.Value),
+            Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub.Consumers, sources.Opener, () => settings.Value),
             ConfigurationWatcher = watch,
             Admin = new AdminServices(
                 new ConfigurationService(context, connections, watch, versions),
@@ -117,7 +116,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     {
         node.Executors.Start();
         node.Watchdog.Start();
-        node.Sources?.Start();
+        node.Sources?.Opener.Start(node.Sources.Hub);
         node.ConfigurationWatcher.Start();
         if (!parts.AlignsShards) connections.Membership.Extend(node.History);
         // Last, because the cluster assigns shards from here on.
@@ -198,12 +197,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var schemas = SchemaDecoder.For(kafka, parts.Store as ISchemaVerdictStore, context.Observer.Warn, parts.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), parts.Store, connections.Lookup, versions, router,
             context.Observer, options.NodeId, options.Commit.Interval, parts.Time, parts.AlignsShards);
-        var relay = context.Observer.Metrics.Relay;
-        var network = RelaySetup.CreateNetwork(context, connections, settings.Value);
-        var monitor = new StreamMonitor(connections.Lookup.EndsAsync, Received, fallback => relay.FellBack(fallback.Reason.ToString().ToLowerInvariant()));
-        var hub = new SourceHub(new RunMailboxes(router), CreateConsumers, monitor, network, parts.Time);
-        relay.StreamedPartitions = () => hub.StreamedCount;
-        return new SourceReaders(opener, hub, network);
+        return new SourceReaders(opener, new SourceHub(new RunMailboxes(router), CreateConsumers, parts.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
 
@@ -215,14 +209,6 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             },
             opener.Reopen, IsReportedHere, context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas,
             SourceConsumers.LanesFor(router.ExecutorCount));
-
-        void Received(StreamedRun streamed)
-        {
-            var (partition, run) = (streamed.Partition, streamed.Run);
-            traces.Trace(partition, run);
-            if (run is { RecordCount: > 0, Last: { } last } && IsReportedHere(partition))
-                context.Observer.Fetched(new FetchedRange(partition, streamed.Fingerprint, run.To, run.RecordCount, last.TimestampMs));
-        }
     }
 
     private IReadOnlyList<SourceTopic> TopicsToRead(PipelineConfiguration pipeline) =>

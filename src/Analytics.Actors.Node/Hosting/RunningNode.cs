@@ -9,7 +9,6 @@ using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
 using Analytics.Actors.Node.Membership;
-using Analytics.Actors.Node.Relay;
 
 namespace Analytics.Actors.Node.Hosting;
 
@@ -76,22 +75,7 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
 }
 
 /// <summary>The components that read the source topics.</summary>
-/// <param name="Network">Null if the node fetches all partitions itself.</param>
-internal sealed record SourceReaders(SourceOpener Opener, SourceHub Hub, RelayNetwork? Network)
-{
-    public void Start()
-    {
-        Hub.Start();
-        Opener.Start(Hub);
-    }
-
-    /// <summary>Stops all fetching. The network stops first, because it delivers to the hub.</summary>
-    public async Task StopFetchingAsync()
-    {
-        if (Network is not null) await Network.DisposeAsync().ConfigureAwait(false);
-        await Hub.DisposeAsync().ConfigureAwait(false);
-    }
-}
+internal sealed record SourceReaders(SourceOpener Opener, SourceHub Hub);
 
 /// <summary>The services that execute the commands of operators.</summary>
 internal sealed record AdminServices(ConfigurationService Configurations, PositionSetter Positions, DeadLetterService DeadLetters, StationService Stations);

@@ -87,8 +87,6 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>All members as this node sees them; empty while it is none.</summary>
     public IReadOnlyList<MemberView> Members => Cluster is { } cluster ? MemberView.Of(cluster) : [];
 
-    public IRelayTransport Relay => settings.Transport.Relay;
-
     /// <summary>Why this node is no member; null where it is one.</summary>
     public string? Problem { get; private set; } = "the node is starting";
 

@@ -37,10 +37,6 @@ internal sealed class ClusterSystem : IAsyncDisposable
 {
     public const string Name = "analytics";
     internal const string ShardRole = "shard";
-
-    /// <summary>The Akka role of nodes that relay source partitions. Nodes of earlier releases lack it, so they get no relay connections.</summary>
-    internal const string RelayRole = "relay";
-
     private const string Type = "shards";
     private static readonly TimeSpan AskedWithin = TimeSpan.FromSeconds(1);
 
@@ -89,12 +85,6 @@ internal sealed class ClusterSystem : IAsyncDisposable
             var system = services.GetRequiredService<ActorSystem>();
             foreach (var hosted in services.GetServices<IHostedService>()) await hosted.StartAsync(CancellationToken.None).ConfigureAwait(false);
             system.ActorOf(Props.Create(() => new MemberListener()));
-            if (settings.Roles.Contains(RelayRole))
-            {
-                settings.Transport.Relay.Begin(NameOf(Cluster.Get(system).SelfUniqueAddress));
-                system.ActorOf(Props.Create<RelayMemberListener>(settings.Transport.Relay));
-            }
-
             return new ClusterSystem(services, system, application, settings);
         }
         catch
@@ -226,8 +216,6 @@ internal sealed class ClusterSystem : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await system.Terminate().ConfigureAwait(false);
-        // An aborted actor system does not stop its actors, so the listener may not have reported the end.
-        settings.Transport.Relay.Update(Address, []);
         await application.Asked.WaitAsync(AskedWithin, settings.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await services.DisposeAsync().ConfigureAwait(false);
     }

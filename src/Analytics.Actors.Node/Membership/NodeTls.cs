@@ -10,9 +10,6 @@ namespace Analytics.Actors.Node.Membership;
 /// <param name="isTrustedAsync">Returns whether the certificate with a given fingerprint belongs to a node of the cluster.</param>
 internal sealed class NodeTls(X509Certificate2 certificate, Func<string, CancellationToken, Task<bool>> isTrustedAsync)
 {
-    /// <summary>The application protocol (ALPN) of relay connections. Akka's connections on the same port request no protocol.</summary>
-    public static readonly SslApplicationProtocol RelayProtocol = new("analytics-relay");
-
     // Created on first use, because building the certificate chain would delay the start of the node.
     private readonly Lazy<SslStreamCertificateContext> context = new(() => SslStreamCertificateContext.Create(certificate, null, offline: true));
 
@@ -21,13 +18,11 @@ internal sealed class NodeTls(X509Certificate2 certificate, Func<string, Cancell
         or InvalidOperationException;
 
     /// <summary>Connects to the cluster port of another node.</summary>
-    /// <param name="protocol">The application protocol to request, or null for Akka's connection.</param>
-    public async Task<SslStream> ConnectAsync(Address remote, SslApplicationProtocol? protocol, CancellationToken cancellation)
+    public async Task<SslStream> ConnectAsync(Address remote, CancellationToken cancellation)
     {
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = remote.Host, ClientCertificateContext = context.Value, CertificateChainPolicy = Offline(),
-            ApplicationProtocols = protocol is { } requested ? [requested] : null,
         };
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
@@ -48,7 +43,6 @@ internal sealed class NodeTls(X509Certificate2 certificate, Func<string, Cancell
         var options = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = context.Value, ClientCertificateRequired = true, CertificateChainPolicy = Offline(),
-            ApplicationProtocols = [RelayProtocol],
         };
         return SecureAsync(socket, stream => stream.AuthenticateAsServerAsync(options, cancellation), cancellation);
     }

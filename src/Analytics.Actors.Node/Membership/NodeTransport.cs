@@ -9,9 +9,7 @@ using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Node.Membership;
 
-/// <summary>
-/// The Akka.Remote transport between nodes: TCP with mutual TLS. Its port also accepts the connections of the <see cref="RelayTransport"/>.
-/// </summary>
+/// <summary>The Akka.Remote transport between nodes: TCP with mutual TLS.</summary>
 /// <remarks>
 /// Akka's DotNetty transport shuts the actor system down when an outbound TLS handshake fails (akkadotnet/akka.net pull requests 7839 and 7939).
 /// docs/cluster.md explains why a node must survive that failure.
@@ -68,7 +66,7 @@ internal sealed class NodeTransport : Transport
         using var limit = Limit();
         try
         {
-            return Link(await own.Tls.ConnectAsync(remoteAddress, null, limit.Token).ConfigureAwait(false), remoteAddress);
+            return Link(await own.Tls.ConnectAsync(remoteAddress, limit.Token).ConfigureAwait(false), remoteAddress);
         }
         catch (Exception failure) when (NodeTls.IsConnectionError(failure))
         {
@@ -124,12 +122,6 @@ internal sealed class NodeTransport : Transport
             if (Interlocked.Increment(ref handshakes) > HandshakesMax) throw new IOException("Too many concurrent TLS handshakes.");
             var from = (IPEndPoint)socket.RemoteEndPoint!;
             var stream = await own.Tls.AcceptAsync(socket, limit.Token).ConfigureAwait(false);
-            if (stream.NegotiatedApplicationProtocol == NodeTls.RelayProtocol)
-            {
-                await own.Relay.AcceptAsync(stream, limit.Token).ConfigureAwait(false);
-                return;
-            }
-
             var link = Link(stream, new Address(SchemeIdentifier, System.Name, from.Address.ToString(), from.Port));
             (await associations.ConfigureAwait(false)).Notify(new InboundAssociation(link));
         }
@@ -189,7 +181,5 @@ internal sealed class TransportSetup(
     /// <summary>The maximum size of an Akka message, including Akka's envelope.</summary>
     public int PayloadMax => recordBytesMax + (64 << 10);
 
-    public NodeTls Tls => Relay.Tls;
-
-    public RelayTransport Relay { get; } = new(new NodeTls(certificate, knowsAsync));
+    public NodeTls Tls { get; } = new(certificate, knowsAsync);
 }

@@ -125,7 +125,7 @@ internal sealed class NodeMetrics : IDisposable
         Forecasts = new ForecastMetrics(meter);
         History = new HistoryMetrics(meter);
         Executors = new ExecutorMetrics(meter);
-        Relay = new RelayMetrics(meter);
+        RelayMetrics.Register(meter);
 
         checkpointSeconds = Seconds("data_analysis_checkpoint_seconds", "Duration of each checkpoint commit in seconds.");
         checkpointBytes = Numbers("data_analysis_checkpoint_bytes", "Size of each checkpoint commit in bytes.", ByteBuckets);
@@ -154,8 +154,6 @@ internal sealed class NodeMetrics : IDisposable
     public HistoryMetrics History { get; }
 
     public ExecutorMetrics Executors { get; }
-
-    public RelayMetrics Relay { get; }
 
     // What views show, since the start of the process; a reader may see them a moment apart. Each dictionary is a copy of its moment: who asks it for
     // many things takes it once.

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
@@ -63,6 +65,59 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         await verdict.VerifyStoreAsync(cluster, store);
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");
+    }
+
+    /// <summary>
+    /// Replaces three nodes of the last listed release one by one, while records of an unkeyed topic arrive. Each new node takes the port of its
+    /// predecessor.
+    /// </summary>
+    /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
+    [ReleaseTheory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_rolling_upgrade_under_traffic_counts_every_record_once(bool killsFirst)
+    {
+        var program = Path.GetFullPath(ReleaseTheoryAttribute.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
+        var address = server.NewSchema();
+        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        await using var feed = new NumberedFeed(cluster, 1, 100);
+        var settings = Enumerable.Range(1, 3).ToDictionary(
+            number => $"node-{number}", _ => new[] { "cluster.host=127.0.0.1", $"cluster.port={FreePort()}", "cluster.relay=true" });
+        foreach (var (name, more) in settings) cluster.StartNode(name, program: program, more: more);
+        await AwaitResultsAsync();
+
+        foreach (var node in cluster.Nodes.ToList())
+        {
+            await node.EndAsync(killsFirst && node == cluster.Nodes[0] ? Signal.Kill : Signal.Terminate);
+            await cluster.StartedAsync(cluster.StartNode(node.Name, more: settings[node.Name]));
+            await AwaitResultsAsync();
+        }
+
+        await feed.EndAsync();
+        var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count, isUpgraded: true);
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
+        await using var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address));
+        await verdict.VerifyStoreAsync(cluster, store);
+        output.WriteLine($"{verdict}");
+        verdict.Wrong.ShouldBe("");
+        foreach (var node in cluster.Nodes)
+        {
+            node.AllLines.Count(line => line.Contains("\"event\":\"Relay", StringComparison.Ordinal)).ShouldBeLessThan(10, node.Name);
+            node.Logged("MemberRemoved: ").ShouldBe(0, node.Name);
+        }
+
+        async Task AwaitResultsAsync()
+        {
+            await cluster.SettledAsync(Limit, cluster.Nodes);
+            await cluster.UploadedAsync(feed.Count + 20, Limit);
+        }
+    }
+
+    private static int FreePort()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     // Every later release has the node in a separate library.

@@ -25,12 +25,9 @@ internal sealed class BoundsChecker(Cluster cluster)
     public void Read(SimulatedProcess process, SimulatedExecutor executor, RoutedRun run, Action<Finding> report) =>
         CountWhileFull(process, executor, executor.Core.Running, run, report);
 
-    /// <summary>The hub receives a run from Kafka. A possible relay is not checked, because it also fetches for other nodes.</summary>
-    public void Fetched(SimulatedProcess process, RoutedRun run, Action<Finding> report)
-    {
-        if (run.Opening.Reader is not null || !process.Hub.CanRelay || cluster.Scenario.Nodes == 1)
-            CountWhileFull(process, process.Hub, process.Executors.Running, run, report);
-    }
+    /// <summary>The hub receives a run from Kafka.</summary>
+    public void Fetched(SimulatedProcess process, RoutedRun run, Action<Finding> report) =>
+        CountWhileFull(process, process.Hub, process.Executors.Running, run, report);
 
     private void CountWhileFull(SimulatedProcess process, object receiver, IEnumerable<Shard> shards, RoutedRun run, Action<Finding> report)
     {

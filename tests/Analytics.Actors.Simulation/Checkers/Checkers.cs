@@ -55,7 +55,7 @@ internal sealed class Checkers(Cluster cluster)
     /// <summary>What has been found so far; the first ones matter.</summary>
     public IReadOnlyList<Finding> Findings => findings;
 
-    public StreamChecker Streams { get; } = new(cluster);
+    public FetchChecker Fetches { get; } = new(cluster);
 
     public BufferChecker Buffers { get; } = new();
 
@@ -168,11 +168,7 @@ internal sealed class Checkers(Cluster cluster)
 
     public void Settled(SimulatedProcess process, SimulatedExecutor executor) => bounds.Settled(process, executor, Report);
 
-    public void Read(SimulatedProcess process, SimulatedExecutor executor, RunArrived read)
-    {
-        bounds.Read(process, executor, read.Run, Report);
-        Streams.Delivered(process, read.Run);
-    }
+    public void Read(SimulatedProcess process, SimulatedExecutor executor, RunArrived read) => bounds.Read(process, executor, read.Run, Report);
 
     public void Fetched(SimulatedProcess process, RoutedRun run) => bounds.Fetched(process, run, Report);
 

@@ -32,7 +32,6 @@ internal sealed partial class Cluster
         clockSkewMs = new long[scenario.Nodes];
         Network = new Network(this, scenario.Nodes);
         Messenger = new Messenger(this);
-        Relay = new RelayNetwork(this);
         Modules = new SimulatedModules(this);
         Checkers = new Checkers(this);
         Store = new SimulatedStore(this, settings.StoreId);
@@ -57,7 +56,6 @@ internal sealed partial class Cluster
     public PlantedBug Bug { get; }
     public Network Network { get; }
     public Messenger Messenger { get; }
-    public RelayNetwork Relay { get; }
     public SimulatedModules Modules { get; }
     public SimulatedLog Log { get; } = new();
     public SimulatedStore Store { get; }
@@ -105,14 +103,13 @@ internal sealed partial class Cluster
         for (var node = 0; node < processes.Length; node++) if (IsWanted(node)) StartProcess(node);
         Rebalance();
         PlanRebalance();
-        Checkers.Streams.Start();
+        Checkers.Fetches.Start();
     }
 
     public void Crashed(SimulatedProcess process)
     {
         processes[process.Node] = null;
         Forget(process);
-        Relay.Crashed(process);
         PlanStart(process.Node);
         World.After(World.Between(50, 500), Rebalance);
     }
@@ -123,7 +120,6 @@ internal sealed partial class Cluster
         if (!process.IsAlive || process.IsExpelled) return;
         World.Note($"{process.Name} is expelled from its groups");
         process.IsExpelled = true;
-        Relay.MembersChanged();
         Forget(process);
         Rebalance();
     }
@@ -139,8 +135,6 @@ internal sealed partial class Cluster
         if (!process.IsExpelled) return;
         World.Note($"{process.Name} joins again");
         process.IsExpelled = false;
-        process.Hub.Rejoin();
-        Relay.Rejoined(process);
         var lost = process.Executors.Assigned.Where(shard => shardOwners.GetValueOrDefault(shard) != process).ToList();
         if (lost.Count > 0) process.Handle(new ShardsLost(lost));
         Rebalance();
@@ -216,7 +210,6 @@ internal sealed partial class Cluster
 
         var process = processes[node] = new SimulatedProcess(this, node, ++started, SettingsOf(Store.Version), linesUp: resharding is not null);
         World.Note($"{process.Name} starts");
-        Relay.MembersChanged();
         if (process.AlignsShards) PollBarrier(process, false);
         Rebalance();
     }

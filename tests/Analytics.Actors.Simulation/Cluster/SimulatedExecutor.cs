@@ -8,9 +8,6 @@ namespace Analytics.Actors.Simulation;
 /// <summary>One shard executor of a process: a mailbox and a production <see cref="NodeCore"/>. It can stall while the other executors continue.</summary>
 internal sealed class SimulatedExecutor
 {
-    // With this many runs, the mailbox counts as full.
-    private const int QueuedRunsMax = 2;
-
     private readonly Cluster cluster;
     private readonly SimulatedProcess process;
     private readonly Mailbox mailbox;
@@ -18,7 +15,6 @@ internal sealed class SimulatedExecutor
     private IReadOnlyList<ShardId> inCommit = [];
     private bool isSettlePlanned;
     private long tickAtMs = long.MaxValue;
-    private int queuedRuns;
 
     public SimulatedExecutor(SimulatedProcess process, int index, int count)
     {
@@ -45,15 +41,9 @@ internal sealed class SimulatedExecutor
 
     public bool IsIdle => mailbox.IsIdle;
 
-    public bool IsCongested => mailbox.IsStalled && queuedRuns >= QueuedRunsMax;
-
     private World World => cluster.World;
 
-    public void Post(NodeMessage message)
-    {
-        if (message is RunArrived) queuedRuns++;
-        mailbox.Post(() => Handle(message));
-    }
+    public void Post(NodeMessage message) => mailbox.Post(() => Handle(message));
 
     public void Stall(long forMs)
     {
@@ -61,22 +51,13 @@ internal sealed class SimulatedExecutor
         World.Note($"{process.Name}: executor {Index} stalls for {forMs} ms");
         process.HaltedMs = Math.Max(process.HaltedMs, World.NowMs + forMs);
         mailbox.Stall();
-        World.After(forMs, () => process.Post(() =>
-        {
-            mailbox.Resume();
-            process.Hub.CheckCongestion();
-        }));
+        World.After(forMs, () => process.Post(mailbox.Resume));
     }
 
     private void Handle(NodeMessage message)
     {
         List<NodeEffect> effects = [];
-        if (message is RunArrived read)
-        {
-            queuedRuns--;
-            cluster.Checkers.Read(process, this, read);
-        }
-
+        if (message is RunArrived read) cluster.Checkers.Read(process, this, read);
         Core.Handle(message, process.ClockMs, effects);
         if (message is CommitFinished) cluster.Checkers.OnCommitFinished(process, inCommit);
         // A host may handle several messages before it settles.

@@ -200,7 +200,8 @@ internal sealed class SimulatedProcess
         switch (effect)
         {
             case SendMessage send: Send(send.Message); break;
-            case ReadSource or PauseSource or StopSource or AnnounceShard: Hub.Handle(new ExecutorRequested(from.Index, effect)); break;
+            case ReadSource or PauseSource or StopSource: Hub.Handle(new ExecutorRequested(from.Index, effect)); break;
+            case AnnounceShard: break;
             case IsolationEffect isolation: Executors.Coordinate(from, isolation); break;
             case BeginCall begin:
                 cluster.Modules.Call(this, begin.Call);
@@ -217,7 +218,6 @@ internal sealed class SimulatedProcess
                 break;
             case AbandonShard abandon:
                 sender.Abandon(abandon.Shard, abandon.Epoch);
-                Hub.Handle(new ExecutorRequested(from.Index, effect));
                 break;
             case ReadConfiguration:
                 RefreshSoon();

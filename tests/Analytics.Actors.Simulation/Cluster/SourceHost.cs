@@ -123,9 +123,6 @@ internal sealed class SourceHost
             .ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.Log.End(partition));
         var seen = new LogEndsSeen(ends, process.ClockMs);
         World.After(World.Between(1, 100), () => process.Handle(seen));
-        if (process.Hub.Streamed is not { Count: > 0 } streamed) return;
-        var streamEnds = new StreamEndsSeen(streamed.ToDictionary(partition => partition, cluster.Log.End));
-        World.After(World.Between(1, 100), () => process.Hub.Handle(streamEnds));
     }
 
     private void Open(TopicPartition partition)
@@ -241,7 +238,7 @@ internal sealed class SourceHost
             {
                 IsWarm = record.IsWarm,
             };
-            if (reading.Opening.Reader is null) cluster.Checkers.Streams.Fetched(partition, record);
+            if (reading.Opening.Reader is null) cluster.Checkers.Fetches.Fetched(process, partition, record);
             foreach (var heard in cluster.Bug.OnSource(process, given))
             {
                 records.Add(PooledRecords.Of(heard));

@@ -1,7 +1,7 @@
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Injects timed external faults: process freezes, executor stalls, network partitions, broken streams, clock jumps, store outages, backup restores
+/// Injects timed external faults: process freezes, executor stalls, network partitions, clock jumps, store outages, backup restores
 /// and producer restarts. Injection stops when the fault phase ends.
 /// </summary>
 internal sealed class Disturbances(Cluster cluster)
@@ -16,15 +16,6 @@ internal sealed class Disturbances(Cluster cluster)
         Repeat(faults.FreezeEveryMs, Freeze);
         Repeat(faults.StallEveryMs, Stall);
         Repeat(faults.CutFetchEveryMs, CutFetch);
-        Repeat(faults.StreamBlockEveryMs, BlockStreams);
-        Repeat(faults.StreamBreakEveryMs, () =>
-        {
-            if (AnyProcess() is { } one && AnyProcess() is { } other && one != other) cluster.Relay.Break(one, other);
-        });
-        Repeat(faults.WrongPeersEveryMs, () =>
-        {
-            if (AnyProcess() is { } process) cluster.Relay.Misinform(process, World.Between(100, 5_000));
-        });
         Repeat(faults.ClockJumpEveryMs, SetClock);
         Repeat(faults.CutLogEveryMs, CutLog);
         Repeat(faults.CutStoreEveryMs, CutStore);
@@ -69,7 +60,6 @@ internal sealed class Disturbances(Cluster cluster)
         if (AnyProcess()?.Executors.All is { } executors) executors[World.Random.Next(executors.Count)].Stall(World.Between(20, 3_000));
     }
 
-    // Only one node is cut at a time, so the others can show that they fetch for themselves.
     private void CutFetch()
     {
         if (cluster.Network.FetchesCut.Count > 0) return;
@@ -80,15 +70,6 @@ internal sealed class Disturbances(Cluster cluster)
         {
             if (cluster.Network.FetchesCut.Remove(node)) World.Note($"node {node} can fetch again");
         });
-    }
-
-    private void BlockStreams()
-    {
-        var (from, to) = (World.Random.Next(cluster.Scenario.Nodes), World.Random.Next(cluster.Scenario.Nodes));
-        var forMs = World.Chance(0.25) ? int.MaxValue : World.Between(100, 6_000);
-        if (from == to) return;
-        cluster.Relay.Block(from, to, forMs);
-        if (World.Chance(0.5)) cluster.Relay.Block(to, from, forMs);
     }
 
     private void CutLog()

@@ -53,25 +53,7 @@ internal sealed record Faults
     public double MessageTwice { get; init; }
     public double MessageLate { get; init; }
 
-    // Faults of the streams between nodes. A slow message delays the later messages, and an overtaken message does not.
-    public double StreamLost { get; init; }
-    public double StreamTwice { get; init; }
-    public double StreamSlow { get; init; }
-    public double StreamOvertaken { get; init; }
-    public int StreamBreakEveryMs { get; init; }
-
-    /// <summary>The period at which one node stops receiving another node's relay messages, without notice and sometimes for ever.</summary>
-    public int StreamBlockEveryMs { get; init; }
-
-    /// <summary>The probability that no connection is reset when a process is gone.</summary>
-    public double CrashUnnoticed { get; init; }
-
-    /// <summary>The probability that a process neither relays nor subscribes.</summary>
-    public double CannotRelay { get; init; }
-    public double PeersLate { get; init; }
-    public int WrongPeersEveryMs { get; init; }
-
-    /// <summary>The period at which a node can no longer fetch, but stays in the cluster and continues as a relay.</summary>
+    /// <summary>The period at which a node can no longer fetch, but stays in the cluster.</summary>
     public int CutFetchEveryMs { get; init; }
 
     /// <summary>The period at which a new configuration version is applied.</summary>
@@ -138,23 +120,11 @@ internal sealed record Faults
             MessageLate = Rate(0.1),
             LogDownEveryMs = Every(8, 2_000, 6_000),
             StallEveryMs = Every(3, 1_000, 8_000),
-            StreamLost = Rate(0.05),
-            StreamTwice = Rate(0.1),
-            StreamSlow = Rate(0.02),
-            StreamOvertaken = Rate(0.05),
-            StreamBreakEveryMs = Every(3, 500, 6_000),
-            StreamBlockEveryMs = Every(4, 2_000, 10_000),
-            CrashUnnoticed = Rate(1),
-            CannotRelay = random.Next(5) == 0 ? 0.4 : 0,
-            PeersLate = Rate(0.5),
-            WrongPeersEveryMs = Every(4, 1_000, 8_000),
             CutFetchEveryMs = Every(6, 2_000, 8_000),
         };
         // Also test broker outages without other faults. If nodes crash during an outage, no node takes over their shards, which hides the outage's
         // effect on a healthy cluster.
         if (drawn.LogDownEveryMs > 0 && random.Next(2) == 0) return None with { LogDownEveryMs = drawn.LogDownEveryMs };
-        // Likewise, a relay that cannot fetch keeps its subscribers only while nothing else disturbs the streams.
-        if (drawn.CutFetchEveryMs > 0 && random.Next(4) == 0) return None with { CutFetchEveryMs = drawn.CutFetchEveryMs };
         // Two known design limits rule out these faults between a backup and its restore. A re-created topic can get an incarnation that the lost
         // history has already used. A configuration version applied in between has records in the logs but is missing from the store.
         return drawn.RestoresBackup ? drawn with { RecreateEveryMs = 0, ApplyEveryMs = 0 } : drawn;

@@ -30,17 +30,8 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>Changes the effects with which the fetch hub responds to one message.</summary>
     public Action<List<NodeEffect>> OnHubEffects { get; init; } = _ => { };
 
-    /// <summary>Gives the fetch hub other limits than the checkers know.</summary>
-    public Func<FetchLimits, FetchLimits> OnHubLimits { get; init; } = limits => limits;
-
     /// <summary>Gives the executors other limits than the checkers know.</summary>
     public Func<FetchLimits, FetchLimits> OnExecutorLimits { get; init; } = limits => limits;
-
-    /// <summary>The buffer of a relay message is reused as soon as the message is decoded.</summary>
-    public bool ReleasesFramesEarly { get; init; }
-
-    /// <summary>A relay does not release a run that it has sent.</summary>
-    public bool KeepsSentRuns { get; init; }
 
     /// <summary>Each executor isolates calls as if it were the only executor of its process.</summary>
     public bool IsolatesPerExecutor { get; init; }

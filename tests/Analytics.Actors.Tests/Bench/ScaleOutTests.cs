@@ -33,11 +33,11 @@ public class ScaleOutTests
         var alone = new ScaleOutRun(1_000_000, 1_000, [Node(12, 1_000)]);
         var four = new ScaleOutRun(1_000_000, 1_000, [Node(3, 250), Node(4.8, 300), Node(3, 250), Node(3.2, 250)]);
 
-        new ScaleOutScenario().Figures(new ScaleOutCase("unkeyed", 4), [four], [alone])
+        new ScaleOutScenario().Figures(new ScaleOutCase("keyed", 4, IsKeyed: true), [four], [alone])
             .Select(figure => (figure.Variant, Math.Round(figure.Value, 2), figure.IsMet)).ShouldBe(
             [
-                ("unkeyed-4, CPU of all nodes", 14, null), ("unkeyed-4, CPU of the busiest node", 4.8, null), ("unkeyed-4, projected speed-up", 2.5, false),
-                ("unkeyed-4, bytes fetched / in topics", 1.05, true),
+                ("keyed-4, CPU of all nodes", 14, null), ("keyed-4, CPU of the busiest node", 4.8, null), ("keyed-4, projected speed-up", 2.5, false),
+                ("keyed-4, bytes fetched / in topics", 1.05, true),
             ]);
     }
 

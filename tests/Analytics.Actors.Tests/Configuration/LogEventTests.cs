@@ -16,7 +16,7 @@ namespace Analytics.Actors.Tests.Configuration;
 /// <summary>Operators filter and alert on the names of log events, so ids and names are unique and stable, and every JSON line carries its name.</summary>
 public partial class LogEventTests
 {
-    // Add new events here. Never change or remove an entry.
+    // Add new events here. Never change an entry. Move the entry of a removed event to Retired.
     private const string Released = """
         1=BatchOpened 2=BatchAnswer 3=BatchTimedOut 4=GlobalCached 5=GlobalApplied 6=RecordsFetched 7=CallFailed 8=DeadLetter 9=RecordMissing
         10=AnswerLate 11=ShardReleased 12=SourcePositioned 13=PartitionStopped 14=Gap 15=LoopFailed 16=NewPartition 20=BatchRevised 21=BatchForgotten
@@ -29,11 +29,12 @@ public partial class LogEventTests
         401=ConfigurationDiffers 402=SettingsWithoutEffect 403=LargeRecords 404=PipelineReloaded 405=PipelineNotReloaded 500=NodeJoining
         501=JoinWaitsForStore 502=MemberRemoved 503=MembershipFailed 504=NodeWithoutStore 505=NodeDown 506=NodeDismissed 507=NodeVanished
         508=StrangerRefused 509=HeartbeatFailed 510=HeartbeatNotStored 511=LeaveNotStored
-        520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed
         600=HttpStarted 601=GrpcNotStarted 602=TokensWithoutTls
         603=AccessRefused 604=JwtKeysUnavailable 605=PeerRefused 606=Steered 607=RequestFailed 700=KafkaClientMessage 701=AkkaMessage
         800=HistoryFeedStarted 801=HistoryFailed 802=HistoryRecovered 803=HistoryRepositioned 804=HistoryRecordSkipped
         """;
+
+    private const string Retired = "520=RelayConnected 521=RelayInterrupted 522=RelayMismatch 523=RelayDataInvalid 524=RelayMessageTooLarge 525=RelayFailed";
 
     // Each template of these events is a method of its own, with the same id and name.
     private static readonly string[] EventsWithSeveralTemplates =
@@ -68,6 +69,10 @@ public partial class LogEventTests
     public void Released_events_keep_their_ids_and_names() =>
         Events.OrderBy(declared => declared.Id).Select(declared => $"{declared.Id}={declared.Name}")
             .ShouldBe(Released.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries));
+
+    [Fact]
+    public void Ids_and_names_of_removed_events_are_not_reused() =>
+        Events.SelectMany(declared => new[] { $"{declared.Id}", declared.Name }).Intersect(Retired.Split(' ', '=')).ShouldBeEmpty();
 
     [Theory]
     [InlineData(false)]

@@ -19,7 +19,7 @@ internal sealed class CountingLog
     /// <summary>Limits under which a few hundred records are a backlog, and five runs fill a buffer.</summary>
     public static readonly FetchLimits Limits = new()
     {
-        BufferBytes = 6_000, ProgressBytes = 3_000, NearOffsets = 50, BacklogOffsets = 100, InFlightBytes = 40_000,
+        BufferBytes = 6_000, ProgressBytes = 3_000, NearOffsets = 50, BacklogOffsets = 100,
     };
 
     private static readonly ShardSettings Settings = new()
@@ -65,7 +65,6 @@ internal sealed class CountingLog
     {
         private readonly Dictionary<(TopicPartition, FetchStream Stream), (SourceOpening Opening, long Next, bool IsPaused)> assigned = [];
 
-        public bool IsCutOff { get; set; }
         public int AssignedCount => assigned.Count;
 
         /// <summary>Returns false if the effect is not a fetch order.</summary>
@@ -83,7 +82,7 @@ internal sealed class CountingLog
             List<RunArrived> fetched = [];
             foreach (var (key, (opening, next, isPaused)) in assigned.ToList())
             {
-                if (isPaused || IsCutOff || next >= log.End) continue;
+                if (isPaused || next >= log.End) continue;
                 fetched.Add(new RunArrived(log.Read(opening, next), key.Stream));
                 assigned[key] = (opening, fetched[^1].Run.To, false);
             }

@@ -7,11 +7,11 @@ namespace Analytics.Actors.Tests.Fetching;
 public sealed class FetchedOffsetsTests
 {
     [Fact]
-    public void Records_count_again_only_under_another_opening()
+    public void Records_count_again_only_in_another_incarnation()
     {
         var offsets = new FetchedOffsets();
-        (ulong Opening, long To)[] ranges = [(1, 10), (1, 20), (1, 10), (1, 24), (1, 34), (2, 10)];
-        ranges.Select(range => offsets.CountNew(new FetchedRange(new TopicPartition("METERS", 0), range.Opening, range.To, 10, 0)))
+        (int Incarnation, long To)[] ranges = [(1, 10), (1, 20), (1, 10), (1, 24), (1, 34), (2, 10)];
+        ranges.Select(range => offsets.CountNew(new FetchedRange(new TopicPartition("METERS", 0), range.Incarnation, range.To, 10, 0)))
             .ShouldBe([10, 10, 0, 4, 10, 10]);
     }
 }

@@ -31,10 +31,8 @@ public class MailboxTests
     {
         var mailbox = new Mailbox<string>(10);
         mailbox.Post("backlog", 10, 1);
-        mailbox.HasRoom.ShouldBeTrue();
         mailbox.Post("more backlog", 10, 1);
-        mailbox.HasRoom.ShouldBeFalse();
-        var (backlog, any) = (Task.Run(() => mailbox.WaitForRoom(1)), Task.Run(() => mailbox.WaitForRoom(null)));
+        var backlog = Task.Run(() => mailbox.WaitForRoom(1));
         mailbox.Post("fresh", 10, 2).ShouldBeTrue();
         mailbox.WaitForRoom(2);
         backlog.IsCompleted.ShouldBeFalse();
@@ -42,10 +40,7 @@ public class MailboxTests
         mailbox.Take(TimeSpan.Zero, 1).ShouldBe([("backlog", 10)]);
         mailbox.Done(10);
         mailbox.WaitForRoom(1);
-        any.IsCompleted.ShouldBeFalse();
-        mailbox.Take(TimeSpan.Zero, 1).ShouldBe([("fresh", 10)]);
-        mailbox.Done(10);
-        await Task.WhenAll(backlog, any).WaitAsync(Waiting.Timeout);
+        await backlog.WaitAsync(Waiting.Timeout);
     }
 
     [Fact]
@@ -53,7 +48,8 @@ public class MailboxTests
     {
         var mailbox = new Mailbox<string>(10);
         mailbox.Post("large", 20);
-        var waiting = Task.Run(() => mailbox.WaitForRoom(null));
+        mailbox.Post("another", 20);
+        var waiting = Task.Run(() => mailbox.WaitForRoom(0));
         mailbox.Close();
         await waiting.WaitAsync(Waiting.Timeout);
         mailbox.Post("late", 1).ShouldBeFalse();

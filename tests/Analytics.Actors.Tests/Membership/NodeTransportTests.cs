@@ -32,6 +32,31 @@ public class NodeTransportTests
         await members.AwaitShared("one", "two");
     }
 
+    /// <summary>A node of release 978e3610 requests this protocol if it mistakes the node for an earlier member at the same address.</summary>
+    [Fact]
+    public async Task A_request_for_the_relay_protocol_is_declined_without_harm()
+    {
+        using var certificate = NodeCertificate.Create("two");
+        await using var members = new Members();
+        var one = await members.StartAsync("one");
+        await members.StartAsync("two", certificate: certificate);
+        using (var connection = new TcpClient())
+        {
+            await connection.ConnectAsync(one.Address.Host, one.Address.Port!.Value);
+            await using var stream = new SslStream(connection.GetStream(), false, (_, _, _, _) => true);
+            await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            {
+                TargetHost = "node",
+                ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ApplicationProtocols = [new SslApplicationProtocol("analytics-relay")],
+            });
+            stream.NegotiatedApplicationProtocol.Protocol.IsEmpty.ShouldBeTrue();
+        }
+
+        await members.AwaitShared("one", "two");
+        one.Log.Of("StrangerRefused").ShouldBeEmpty();
+    }
+
     /// <summary>A firewall may swallow such a question, which would then take longer than a handshake may.</summary>
     [Fact]
     public async Task Nobody_asks_the_network_for_the_issuer_of_a_certificate()

@@ -6,7 +6,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>Reports the read positions and lag of a node's shards. It serves monitoring only and does not affect processing.</summary>
-internal sealed class ReadProgress(ShardRouter? shards, SourceHub? streams, SourceOpener? opener, Func<ShardSettings> settings)
+internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consumers, SourceOpener? opener, Func<ShardSettings> settings)
 {
     /// <summary>Of a node that has not started: it has read nothing.</summary>
     public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("The node has not started."));
@@ -20,7 +20,7 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceHub? streams, Sour
     /// </summary>
     public async Task<IReadOnlyList<(TopicPartition Partition, long Next, long? End)>> SourcesAsync()
     {
-        if (shards is null || streams is null || opener is null) return [];
+        if (shards is null || consumers is null || opener is null) return [];
         var read = await shards.SelectAsync(shard =>
             (shard.Id, Positions: opener.Opened.Select(partition => (Partition: partition, Next: shard.PositionOf(partition))).ToList())).ConfigureAwait(false);
         var running = read.Select(shard => shard.Id).ToHashSet();
@@ -29,7 +29,7 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceHub? streams, Sour
         var elsewhere = opener.Stored.Where(position => !running.Contains(position.Shard))
             .ToLookup(position => position.Position.Partition, position => position.Position.Next);
         var told = here.Where(position => running.Contains(settings().ReporterOf(position.Key))).ToList();
-        var ends = await Task.WhenAll(told.Select(position => streams.EndOf(position.Key))).ConfigureAwait(false);
+        var ends = await Task.WhenAll(told.Select(position => consumers.EndOf(position.Key))).ConfigureAwait(false);
         return [.. told.Select((position, index) => (position.Key, elsewhere[position.Key].Append(position.Value).Min(), ends[index]))];
     }
 
@@ -39,13 +39,13 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceHub? streams, Sour
     /// <summary>How many records each shard of this node has still to pass in all that it reads, as far as the logs' ends are known.</summary>
     public async Task<IReadOnlyDictionary<ShardId, long>> LagsAsync()
     {
-        if (shards is null || streams is null || opener is null) return new Dictionary<ShardId, long>();
+        if (shards is null || consumers is null || opener is null) return new Dictionary<ShardId, long>();
         var positions = await shards.SelectManyAsync(shard => opener.Opened
             .Where(partition => (settings().ReaderOf(partition) ?? shard.Id) == shard.Id)
             .Select(partition => (Shard: shard.Id, Partition: partition, Next: shard.PositionOf(partition)))).ConfigureAwait(false);
         var ends = new Dictionary<TopicPartition, long?>();
         foreach (var partition in positions.Select(position => position.Partition).Distinct())
-            ends[partition] = await streams.EndOf(partition).ConfigureAwait(false);
+            ends[partition] = await consumers.EndOf(partition).ConfigureAwait(false);
         Waiting.Observe(positions.Select(position => (position.Shard, position.Partition, position.Next, ends[position.Partition])));
         return positions.GroupBy(position => position.Shard).ToDictionary(
             shard => shard.Key, shard => shard.Sum(position => Math.Max(0, (ends[position.Partition] ?? 0) - (position.Next ?? 0))));

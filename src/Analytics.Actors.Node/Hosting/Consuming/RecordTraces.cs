@@ -18,13 +18,10 @@ internal sealed class RecordTraces(string group, double ratio, Func<ShardId, boo
 {
     private const int NameBytesMax = 512;
 
-    /// <inheritdoc cref="Trace(TopicPartition, RoutedRun)"/>
-    public void Trace(RoutedRun run) => Trace(run.Partition, run);
-
     /// <summary>Creates spans for the records of a run that affect this node's shards.</summary>
-    public void Trace(TopicPartition partition, RoutedRun run)
+    public void Trace(RoutedRun run)
     {
-        if (Traces.IsEnabled) run.Trace(isHere, ContinueIn(partition));
+        if (Traces.IsEnabled) run.Trace(isHere, ContinueIn(run.Partition));
     }
 
     // A separate method, because the closure would otherwise be allocated for every run, even without tracing.

@@ -136,13 +136,12 @@ internal sealed class SourceConsumers(
         var fetcher = FetcherOf(lane, role);
         var reading = new Assignment(order, fetcher.Consumer, lane, role);
         assignments[(order.Opening.Partition, order.Stream)] = reading;
-        var fingerprint = order.Opening.Fingerprint();
         var feed = new PartitionFeed(
             order.Opening, order.From, fetcher.Runs, (partition, records) =>
             {
                 // Count each record once per cluster, even if several nodes fetch it or one node refetches it for lagging shards.
                 if (order.Stream == FetchStream.Front && !reading.IsOver && counts(partition))
-                    observer.Fetched(new FetchedRange(partition, fingerprint, records[^1].Offset + 1, records.Count, records[^1].TimestampMs));
+                    observer.Fetched(new FetchedRange(partition, order.Opening.Incarnation, records[^1].Offset + 1, records.Count, records[^1].TimestampMs));
             },
             run => Take(reading, run), lost, schemas, (schema, next) => _ = AwaitSchemaAsync(reading, schema, next),
             role == Role.Behind ? null : (next, continues) => Move(reading, next, continues));

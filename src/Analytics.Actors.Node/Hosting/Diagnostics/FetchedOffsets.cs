@@ -2,12 +2,11 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
-/// <summary>Consecutive records that have reached this node from Kafka or from a relay.</summary>
-/// <param name="Fingerprint">See <see cref="Core.Sources.SourceOpening.Fingerprint"/>.</param>
+/// <summary>Consecutive records that this node has fetched.</summary>
 /// <param name="To">The offset after the last record.</param>
-internal readonly record struct FetchedRange(TopicPartition Partition, ulong Fingerprint, long To, int Count, long LastTimestampMs);
+internal readonly record struct FetchedRange(TopicPartition Partition, int Incarnation, long To, int Count, long LastTimestampMs);
 
-/// <summary>Recognizes records that arrive again because a fetch went back for a lagging shard, or changed between Kafka and a relay.</summary>
+/// <summary>Recognizes records that arrive again because a fetch went back for a lagging shard.</summary>
 internal sealed class FetchedOffsets
 {
     private readonly Dictionary<TopicPartition, FetchedRange> highest = [];
@@ -17,7 +16,7 @@ internal sealed class FetchedOffsets
     {
         lock (highest)
         {
-            var isKnown = highest.TryGetValue(range.Partition, out var last) && last.Fingerprint == range.Fingerprint;
+            var isKnown = highest.TryGetValue(range.Partition, out var last) && last.Incarnation == range.Incarnation;
             var count = isKnown ? (int)Math.Clamp(range.To - last.To, 0, range.Count) : range.Count;
             if (count > 0) highest[range.Partition] = range;
             return count;

@@ -35,11 +35,6 @@ internal sealed class Mailbox<T>(long bytesMax)
         get { lock (gate) return isClosed || (!isReaderBusy && control.Count + dataCount == 0); }
     }
 
-    public bool HasRoom
-    {
-        get { lock (gate) return isClosed || bytes <= bytesMax; }
-    }
-
     /// <summary>Adds an item, even to a full mailbox. Returns false if the mailbox is closed.</summary>
     /// <param name="lane">Data of one lane keeps its order; lanes take turns.</param>
     public bool Post(T item, long itemBytes = 0, int lane = 0)
@@ -69,13 +64,13 @@ internal sealed class Mailbox<T>(long bytesMax)
 
     /// <summary>Blocks until the mailbox is within its limit or closed.</summary>
     /// <param name="lane">The wait also ends when this lane holds at most one item, so that the backlog of other lanes does not delay it.</param>
-    public void WaitForRoom(int? lane)
+    public void WaitForRoom(int lane)
     {
         while (true)
         {
             lock (gate)
             {
-                if (isClosed || bytes <= bytesMax || (lane is { } own && QueueOf(own).Count <= 1)) return;
+                if (isClosed || bytes <= bytesMax || QueueOf(lane).Count <= 1) return;
                 hasRoom.Reset();
             }
 

@@ -258,7 +258,6 @@ internal sealed class NodeLoop
             case AnnounceShard begins:
                 moves.Begins(begins.Shard);
                 router.ShardStarted(begins.Shard);
-                sources!.Execute(number, begins);
                 break;
             // A message to a shard of any executor of this node bypasses the cluster.
             case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); break;
@@ -266,7 +265,6 @@ internal sealed class NodeLoop
             case ReadSource or PauseSource or StopSource: sources!.Execute(number, effect); break;
             case AbandonShard abandon:
                 router.ShardStopped(abandon.Shard);
-                sources!.Execute(number, abandon);
                 Dispatch();
                 pool!.Cancel(abandon.Shard, abandon.Epoch);
                 outputs.Abandon(abandon.Shard, abandon.Epoch);

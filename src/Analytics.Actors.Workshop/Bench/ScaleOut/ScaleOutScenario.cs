@@ -8,7 +8,7 @@ namespace Analytics.Actors.Workshop.Bench.ScaleOut;
 /// </summary>
 internal sealed class ScaleOutScenario : IBenchScenario
 {
-    private const double ThreadsGoal = 6, UnkeyedGoal = 3, KeyedGoal = 3.5, FetchedGoal = 1.1;
+    private const double ThreadsGoal = 6, KeyedGoal = 3.5, FetchedGoal = 1.1;
     private const int GoalNodes = 4, ThreadsShown = 6;
 
     public string Name => "scale-out";
@@ -36,14 +36,15 @@ internal sealed class ScaleOutScenario : IBenchScenario
     /// <param name="alone">The runs of the same case with one node, or null if there are none to compare with.</param>
     internal IEnumerable<BenchFigure> Figures(ScaleOutCase one, List<ScaleOutRun> runs, List<ScaleOutRun>? alone)
     {
-        var hasGoal = one.Nodes == GoalNodes && !one.IsCatchUp;
+        // Every node fetches and splits an unkeyed topic, so only the keyed case can divide all of its work.
+        var hasGoal = one.Nodes == GoalNodes && one.IsKeyed;
         yield return Figure("CPU of all nodes", runs.Select(run => run.Nodes.Sum(node => node.Seconds) * 1e6 / run.Records), "us/record");
         if (one.Nodes > 1) yield return Figure("CPU of the busiest node", runs.Select(run => run.BusiestSeconds * 1e6 / run.Records), "us/record");
         if (alone is not null)
         {
             yield return Figure(
                 "projected speed-up", alone.Zip(runs, (single, run) => single.BusiestSeconds / run.BusiestSeconds), "x",
-                hasGoal ? BenchGoal.AtLeast(one.IsKeyed ? KeyedGoal : UnkeyedGoal) : null);
+                hasGoal ? BenchGoal.AtLeast(KeyedGoal) : null);
         }
 
         if (one.Nodes == 1 && runs.All(run => run.Nodes[0].Threads.Count > 0))

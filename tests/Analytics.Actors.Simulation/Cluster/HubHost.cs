@@ -1,13 +1,12 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Relay;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
 
-/// <summary>Runs the production <see cref="FetchHub"/> of one process, and executes its effects on consumers, executors and peers.</summary>
+/// <summary>Runs the production <see cref="FetchHub"/> of one process, and executes its effects on consumers and executors.</summary>
 internal sealed class HubHost
 {
     private readonly SimulatedProcess process;
@@ -16,25 +15,14 @@ internal sealed class HubHost
     private readonly Dictionary<TopicPartition, SourceOpening> openings = [];
     private readonly long startMs;
     private long tickAtMs = long.MaxValue;
-    private bool isCongested;
-    private int joins;
 
     public HubHost(SimulatedProcess process)
     {
         this.process = process;
-        hub = new FetchHub(Cluster.Bug.OnHubLimits(Cluster.Scenario.Fetching));
+        hub = new FetchHub(Cluster.Scenario.Fetching);
         mailbox = new Mailbox(process);
         startMs = World.NowMs;
-        CanRelay = !World.Chance(Cluster.Faults.CannotRelay);
     }
-
-    /// <summary>False for a node of an older version, or one whose relay is switched off.</summary>
-    public bool CanRelay { get; }
-
-    /// <summary>The name by which the other hubs know this one. It changes when the process rejoins the cluster.</summary>
-    public string Name => joins == 0 ? process.Name : $"{process.Name}/{joins}";
-
-    public IReadOnlyList<TopicPartition> Streamed => hub.Streamed;
 
     private Cluster Cluster => process.Cluster;
 
@@ -45,14 +33,11 @@ internal sealed class HubHost
 
     public SourceOpening? OpeningOf(TopicPartition partition) => openings.GetValueOrDefault(partition);
 
-    public void Rejoin() => joins++;
-
     public void Open(SourceOpening opening) => Handle(new PartitionOpened(openings[opening.Partition] = opening));
 
     public void Handle(HubMessage message) => process.Post(() => mailbox.Post(() =>
     {
         if (Cluster.Bug.OnHubMessage(process, message) is not { } received) return;
-        Cluster.Checkers.Streams.Received(process, received);
         if (received is ExecutorRequested { Executor: var executor, Request: var request })
             World.Log(() => $"{process.Name} executor {executor} {Describe(request)}");
         List<NodeEffect> effects = [];
@@ -61,14 +46,6 @@ internal sealed class HubHost
         foreach (var effect in effects) Execute(effect);
         PlanTick();
     }));
-
-    /// <summary>Reports to the hub whether the mailbox of an executor is full.</summary>
-    public void CheckCongestion()
-    {
-        if (isCongested == process.Executors.All.Any(executor => executor.IsCongested)) return;
-        isCongested = !isCongested;
-        Handle(new CongestionChanged(isCongested));
-    }
 
     private void Execute(NodeEffect effect)
     {
@@ -79,15 +56,9 @@ internal sealed class HubHost
             case ReadSource read: process.Sources.Read(read); break;
             case PauseSource pause: process.Sources.Pause(pause); break;
             case StopSource stop: process.Sources.Stop(stop); break;
-            case SendToPeer send: Cluster.Relay.Send(process, send.Peer, send.Message); break;
-            case StreamFellBack fallback:
-                World.Note($"{process.Name} fetches {fallback.Partition} itself instead of from {fallback.Peer}: {fallback.Reason}");
-                Cluster.Checkers.Streams.Fallbacks++;
-                break;
             case DeliverRun deliver:
                 World.Log(() => $"{process.Name} executor {deliver.Executor} {Describe(deliver)}");
                 process.Handle(deliver.Arrived, process.Executors.All[deliver.Executor]);
-                CheckCongestion();
                 break;
             default: throw new InvalidOperationException(effect.ToString());
         }
@@ -98,9 +69,7 @@ internal sealed class HubHost
         ReadSource read => $"requests {read.Opening.Partition} from {read.From}, {read.Stream}",
         PauseSource pause => $"{(pause.Pause ? "pauses" : "resumes")} {pause.Partition}, {pause.Stream}",
         StopSource stop => $"stops {stop.Partition}, {stop.Stream}",
-        DeliverRun { Arrived: var (run, stream) } => $"gets {run.Partition} {run.From} to {run.To}, {stream}, for shards {run.Shards?.ToString() ?? "all"}",
-        AnnounceShard started => $"runs shard {started.Shard}",
-        AbandonShard stopped => $"no longer runs shard {stopped.Shard}",
+        DeliverRun { Arrived: var (run, stream) } => $"gets {run.Partition} {run.From} to {run.To}, {stream}",
         _ => effect.ToString(),
     };
 

@@ -1,0 +1,68 @@
+using Analytics.Actors.Core;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Checks that a shard with free capacity on a healthy node does not wait long for records, and that a calm node fetches each record once.</summary>
+internal sealed class FetchChecker(Cluster cluster)
+{
+    // By this time all nodes of a calm run have their shards.
+    private const long SettledMs = World.StartMs + 5_000;
+
+    private const int PollMs = 1_000;
+    private const long WaitMsMax = 12_000;
+    private const double FetchesPerRecordMax = 1.1;
+
+    private readonly HashSet<(SimulatedProcess Process, TopicPartition Partition, long Offset)> records = [];
+    private Dictionary<(SimulatedProcess Process, ShardId Shard, Epoch Epoch, TopicPartition Partition, long Offset), long> waitingSince = [];
+    private long fetches;
+
+    private World World => cluster.World;
+
+    public void Start() => World.After(PollMs, () =>
+    {
+        VerifyProgress();
+        Start();
+    });
+
+    /// <summary>A consumer has fetched a record of a partition that all shards read.</summary>
+    public void Fetched(SimulatedProcess process, TopicPartition partition, StoredRecord record)
+    {
+        if (!cluster.Scenario.IsCalm || World.NowMs < SettledMs) return;
+        records.Add((process, partition, record.Offset));
+        fetches++;
+    }
+
+    /// <summary>Checks at the end of a calm run that the shards of each node have shared their fetches.</summary>
+    public void VerifySharing()
+    {
+        if (fetches > FetchesPerRecordMax * records.Count) Report($"the nodes of a calm run fetched {records.Count} records {fetches} times", "reads");
+    }
+
+    private void VerifyProgress()
+    {
+        var earlier = waitingSince;
+        waitingSince = [];
+        foreach (var process in cluster.Alive.Where(IsHealthy))
+        {
+            foreach (var shard in process.Executors.Running.Where(shard => shard.Fullness < 0.5))
+            {
+                foreach (var partition in cluster.Sources)
+                {
+                    if (!(shard.PositionOf(partition) < cluster.Log.End(partition)) || !process.Sources.IsCurrent(partition)
+                        || process.Hub.OpeningOf(partition) is not { } opening || !opening.IsReadBy(shard.Id)
+                        || shard.FetchOffset(opening) is not { } offset || offset >= cluster.Log.End(partition)) continue;
+                    var key = (process, shard.Id, shard.Epoch, partition, offset);
+                    var waitedMs = World.NowMs - (waitingSince[key] = earlier.GetValueOrDefault(key, World.NowMs));
+                    if (waitedMs == WaitMsMax)
+                        Report($"{process.Name} is healthy, but shard {shard.Id} has waited {waitedMs} ms for offset {offset} of {partition}", $"{partition}");
+                }
+            }
+        }
+    }
+
+    private bool IsHealthy(SimulatedProcess process) =>
+        !process.IsFrozen && process.HaltedMs < World.NowMs - PollMs && cluster.Network.CanFetch(process.Node) && cluster.Network.ToStore(process.Node).IsUp
+        && !cluster.Store.IsDown;
+
+    private void Report(string text, string concern) => cluster.Checkers.Report(new Finding(text, concern));
+}

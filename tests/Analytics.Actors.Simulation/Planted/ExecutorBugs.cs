@@ -1,0 +1,46 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Nodes;
+
+namespace Analytics.Actors.Simulation;
+
+/// <summary>Planted bugs in what the executors of a node share.</summary>
+internal static class ExecutorBugs
+{
+    public static IReadOnlyList<Func<PlantedBug>> All { get; } =
+    [
+        () => new("delivered-run-never-released", "7: a run is released after its last use")
+        {
+            OnHubEffects = effects =>
+            {
+                foreach (var deliver in effects.OfType<DeliverRun>()) deliver.Arrived.Run.Retain();
+            },
+        },
+        () => new("hub-never-pauses", "7: the hub stops fetching when no reader has room")
+        {
+            OnHubEffects = effects => effects.RemoveAll(effect => effect is PauseSource { Pause: true }),
+            // This workload has enough records per partition to keep a shard full.
+            Workload = WorkloadKind.Forecasts,
+        },
+        FetchesTwice,
+        () => new("isolation-per-executor", "5: the last attempt after crashes runs alone in its process") { IsolatesPerExecutor = true },
+    ];
+
+    private static PlantedBug FetchesTwice()
+    {
+        HashSet<(SimulatedProcess Process, TopicPartition Partition, long To)> repeated = [];
+        return new PlantedBug("run-fetched-twice", "fetching: a calm node fetches each record once")
+        {
+            OnHubMessage = (process, message) =>
+            {
+                if (process.Cluster.Scenario.IsCalm && message is RunFetched(var run, var stream) && repeated.Add((process, run.Partition, run.To)))
+                {
+                    var again = new ReadSource(run.Opening, stream, run.From);
+                    process.PostSoon(() => process.Sources.Read(again));
+                }
+
+                return message;
+            },
+        };
+    }
+}
