@@ -1,5 +1,5 @@
 using System.Globalization;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Fetching;
 
 namespace Analytics.Actors.Simulation;
 

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
@@ -51,7 +52,7 @@ internal enum ShardPhase
 }
 
 /// <summary>
-/// The state machine that makes all decisions of a node: which shards it runs and in which phase, what to read, when to commit and what to send. It
+/// The state machine that makes the decisions of an executor: which shards it runs and in which phase, when to commit and what to send. It
 /// performs no I/O. The host executes its effects and reports the results as messages.
 /// </summary>
 /// <remarks>Invariants: A shard's state is read only after its epoch was raised. A node has one commit in progress at a time, and a fenced shard does
@@ -71,7 +72,7 @@ internal sealed class NodeCore
     private readonly List<ShardSlot> touched = [];
     private bool isAnyTouched = true;
     private readonly List<OutboxEntry> sendable = [];
-    private readonly SharedFetches sources;
+    private readonly ShardReaders sources;
     private readonly ShardProgress progress = new();
     private readonly Dictionary<string, long> appliedBefore = new(StringComparer.Ordinal);
 
@@ -92,7 +93,7 @@ internal sealed class NodeCore
         this.settings = settings;
         shardSettings = settings.Shards;
         random = new Random(settings.Seed);
-        sources = new SharedFetches(settings.Fetching);
+        sources = new ShardReaders(settings.Fetching);
         commits = new NodeCommits(settings, slots, DrawPauseMs);
         isolation = new CallIsolation(slots, isCoordinated: settings.Executors > 1);
     }
@@ -138,6 +139,9 @@ internal sealed class NodeCore
 
     public Shard? Find(ShardId shard) => slots.TryGetValue(shard, out var slot) ? slot.Shard : null;
 
+    /// <inheritdoc cref="ShardReader.HasWaitingRuns"/>
+    public bool HasWaitingRuns(ShardId shard) => sources.HasWaitingRuns(shard);
+
     /// <summary>Returns the number of station events applied since the node started, by topic. It includes shards that the node has given up.</summary>
     public Dictionary<string, long> AppliedByTopic()
     {
@@ -165,15 +169,15 @@ internal sealed class NodeCore
         get
         {
             Refresh();
-            var due = DueTimes.Earlier(DueTimes.Earlier(commits.RetryMs, commits.DueMs), sources.DueMs);
+            var due = DueTimes.Earlier(commits.RetryMs, commits.DueMs);
             for (var index = 0; index < slots.Count; index++) due = DueTimes.Earlier(due, slots.GetValueAtIndex(index).WakeMs);
             return due;
         }
     }
 
     /// <summary>
-    /// Handles one message. Node-wide effects (calls, sends, fetch pauses and the next commit) come from <see cref="Settle"/>, which runs once for
-    /// several messages.
+    /// Handles one message. Node-wide effects (calls, sends, reports for the fetch hub and the next commit) come from <see cref="Settle"/>,
+    /// which runs once for several messages.
     /// </summary>
     public void Handle(NodeMessage message, long nowMs, List<NodeEffect> effects)
     {
@@ -183,16 +187,16 @@ internal sealed class NodeCore
             or CallReleased or OutputsSent or OutputRefused or TimePassed);
         switch (message)
         {
-            case RunArrived read: Read(read, nowMs, effects); break;
+            case RunArrived read: Read(read, nowMs); break;
             case MessageArrived arrived: Touch(new ShardId(arrived.Message.To))?.Receive(arrived.Message, nowMs); break;
-            case SourceOpened opened: sources.Open(opened.Opening, nowMs, effects); break;
+            case SourceOpened opened: sources.Open(opened.Opening); break;
             case PositionsSeen seen: progress.Update(seen.Positions, nowMs); break;
             case LogEndsSeen seen:
                 // The clock was set back during the request, so the response would look like the end of an outage.
                 if (seen.AskedMs > nowMs) break;
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs, nowMs);
                 break;
-            case SourceClosed closed: sources.Close(closed.Partition, effects); break;
+            case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(returned.Call, returned.Outcome, returned.Releases, nowMs); break;
             case CallReleased released: Touch(released.Call.Shard)?.CallReleased(released.Call, nowMs); break;
             case OutputsSent sent: Sent(sent); break;
@@ -318,7 +322,7 @@ internal sealed class NodeCore
             slot.Phase = ShardPhase.Releasing;
             slot.DueMs = nowMs + settings.ReleaseLimitMs;
             Enter(slot).Shard!.StopCalls();
-            sources.Ended(slot.Shard!, effects);
+            sources.Ended(slot.Id);
         }
     }
 
@@ -367,7 +371,7 @@ internal sealed class NodeCore
         slot.IsReloading = false;
         slot.LoggedFailure = null;
         effects.Add(new AnnounceShard(slot.Id));
-        sources.Started(shard, nowMs);
+        sources.Started(shard);
     }
 
     private void TakeOverLater(TakeOverFailed failed, long nowMs, List<NodeEffect> effects)
@@ -407,7 +411,7 @@ internal sealed class NodeCore
         slot.DueMs = nowMs + Math.Min(settings.ReleaseLimitMs, ReloadLimitMs);
     }
 
-    private void Read(RunArrived read, long nowMs, List<NodeEffect> effects)
+    private void Read(RunArrived read, long nowMs)
     {
         for (var index = 0; index < slots.Count; index++)
         {
@@ -419,7 +423,7 @@ internal sealed class NodeCore
         }
 
         entered = null;
-        sources.Read(read.Run, read.Stream, nowMs, effects);
+        sources.Receive(read.Run, read.Shards, nowMs);
     }
 
     // Returns the slot that requested a load; null if the shard has been given up or is being released.
@@ -476,12 +480,13 @@ internal sealed class NodeCore
         commits.RetryIfDue(nowMs, effects);
     }
 
-    /// <summary>Emits the effects of the messages handled so far: calls, sends, fetch pauses and the next commit.</summary>
+    /// <summary>Emits the effects of the messages handled so far: calls, sends, reports for the fetch hub and the next commit.</summary>
     /// <param name="mayCommit">False postpones a due commit to the next call.</param>
     public void Settle(long nowMs, List<NodeEffect> effects, bool mayCommit = true)
     {
         ObserveClock(nowMs);
-        SettleSources(nowMs, effects);
+        // This runs first, because waiting runs change the shards.
+        isAnyTouched |= sources.Settle(nowMs, effects);
         isAnyTouched |= isolation.Settle(nowMs, effects);
         if (isAnyTouched)
         {
@@ -499,30 +504,6 @@ internal sealed class NodeCore
         touched.Clear();
         isAnyTouched = false;
         if (mayCommit) commits.StartIfDue(nowMs, effects);
-    }
-
-    // This runs first, because delivering buffered runs changes the shards.
-    private void SettleSources(long nowMs, List<NodeEffect> effects)
-    {
-        if (HasCapacityChanged()) sources.CapacityChanged();
-        if (!sources.Settle(nowMs, effects)) return;
-        isAnyTouched = true;
-        HasCapacityChanged();
-    }
-
-    private bool HasCapacityChanged()
-    {
-        var hasChanged = false;
-        for (var index = 0; index < slots.Count; index++)
-        {
-            var slot = slots.GetValueAtIndex(index);
-            if (slot.Shard is null || !(slot.IsTouched || isAnyTouched)) continue;
-            var version = slot.Shard.Outputs.Outbox.BackpressureVersion;
-            hasChanged |= version != slot.BackpressureVersion;
-            slot.BackpressureVersion = version;
-        }
-
-        return hasChanged;
     }
 
     private void SettleSlot(ShardSlot slot, long nowMs, List<NodeEffect> effects)
@@ -622,7 +603,7 @@ internal sealed class NodeCore
     private void Stop(ShardSlot slot, List<NodeEffect> effects)
     {
         if (Enter(slot).Shard is not { } shard) return;
-        sources.Ended(shard, effects);
+        sources.Ended(slot.Id);
         effects.Add(new AbandonShard(slot.Id, shard.Epoch));
         shard.Commands.Close(effects);
         AddApplied(shard, appliedBefore);

@@ -57,7 +57,8 @@ internal sealed record PositionsSeen(IReadOnlyList<ShardPosition> Positions) : N
 internal sealed record SourceClosed(TopicPartition Partition) : NodeMessage;
 
 /// <summary>A run was fetched from a source partition. The node owns the run and releases it.</summary>
-internal sealed record RunArrived(RoutedRun Run, FetchStream Stream) : NodeMessage;
+/// <param name="Shards">The shards to which the hub has delivered the run. Null for all shards, if the host supplies records without a hub.</param>
+internal sealed record RunArrived(RoutedRun Run, IReadOnlyList<ShardId>? Shards = null) : NodeMessage;
 
 /// <summary>A message from another shard arrived for a shard of this node.</summary>
 internal sealed record MessageArrived(ShardMessage Message) : NodeMessage;
@@ -115,15 +116,6 @@ internal sealed record BarrierReached : NodeMessage;
 
 /// <summary>Raise the shard's epoch in the store, then read its state. Report with <see cref="ShardTakenOver"/> or <see cref="TakeOverFailed"/>.</summary>
 internal sealed record TakeOver(ShardId Shard) : NodeEffect;
-
-/// <summary>Fetch a source partition from this offset. This replaces the previous fetch of the partition on the same stream.</summary>
-internal sealed record ReadSource(SourceOpening Opening, FetchStream Stream, long From) : NodeEffect;
-
-/// <summary>Pause or resume fetching a source partition.</summary>
-internal sealed record PauseSource(TopicPartition Partition, FetchStream Stream, bool Pause) : NodeEffect;
-
-/// <summary>Stop fetching a source partition on this stream.</summary>
-internal sealed record StopSource(TopicPartition Partition, FetchStream Stream) : NodeEffect;
 
 /// <summary>Run this call in its module's pool. Report with <see cref="CallReturned"/>.</summary>
 internal sealed record BeginCall(ModuleCall Call) : NodeEffect;

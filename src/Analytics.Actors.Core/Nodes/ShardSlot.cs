@@ -17,9 +17,6 @@ internal sealed class ShardSlot(ShardId id)
     public Shard? Shard { get; set; }
     public long DueMs { get; set; }
 
-    /// <summary>The last observed backpressure state of the shard's outbox. When it changes, the fetches must be re-evaluated.</summary>
-    public int BackpressureVersion { get; set; }
-
     /// <summary>When its last checkpoint was taken, ms.</summary>
     public long CheckpointMs { get; set; }
 

@@ -145,9 +145,6 @@ internal sealed class Shard
     /// <summary>See <see cref="ShardBacklog.Fullness"/>.</summary>
     public double Fullness => backlog.Fullness;
 
-    /// <summary>True if fetched records wait for capacity in this shard. One topic may wait although the shard is not full.</summary>
-    public bool HasWaitingRuns { get; set; }
-
     /// <summary>When the shard's next timer is due, in ms; null if it has none.</summary>
     public long? NextDueMs => Math.Min(SweepDueMs, TimerDueMs);
 

@@ -18,9 +18,6 @@ internal sealed class RoutedRun
     private readonly List<(long Offset, Origin Origin)> outputs = [];
     private readonly List<LogRecord> records = [];
 
-    // The records that were split, for the digest of a position within the run.
-    private readonly List<(long Offset, long TimestampMs, ReadOnlyMemory<byte> Value)> split = [];
-
     // The row numbers grouped by shard, and the start of each shard's group.
     private int[] rows = [];
     private int[] starts = [];
@@ -28,7 +25,6 @@ internal sealed class RoutedRun
     // The array that becomes the starts when the pooled run is indexed again.
     private int[] spareStarts = [];
     private int holders;
-    private ReadOnlyMemory<byte> lastValue;
 
     /// <summary>The opening with which the partition was read.</summary>
     public SourceOpening Opening { get; private set; } = null!;
@@ -45,12 +41,11 @@ internal sealed class RoutedRun
 
     /// <summary>The total size of the records' values.</summary>
     public long Bytes { get; private set; }
-    public int RecordCount { get; private set; }
 
     /// <summary>An estimate of the memory that the complete run occupies. It is never 0.</summary>
-    public long Weight => Bytes + (RecordCount * 100L) + 1;
+    public long Weight => Bytes + (records.Count * 100L) + 1;
 
-    /// <summary>The unparsed records of a keyed partition, which its only reader splits.</summary>
+    /// <summary>The unparsed records. The only reader of a keyed partition splits them; other readers take <see cref="Events"/>.</summary>
     public IReadOnlyList<LogRecord> Records => records;
 
     /// <summary>The number of offsets that followed the run in the log when it was read.</summary>
@@ -71,7 +66,7 @@ internal sealed class RoutedRun
     /// <param name="continueTrace">Returns the context for a record's offset, timestamp and own context, or null for no trace.</param>
     public void Trace(Func<ShardId, bool> isHere, Func<long, long, string?, string?> continueTrace)
     {
-        foreach (ref var record in CollectionsMarshal.AsSpan(records))
+        foreach (ref var record in Opening.Reader is null ? [] : CollectionsMarshal.AsSpan(records))
         {
             var context = continueTrace(record.Offset, record.TimestampMs, record.TraceParent);
             if (context != record.TraceParent) record = record with { TraceParent = context };
@@ -89,10 +84,12 @@ internal sealed class RoutedRun
     /// <summary>Returns the digest of the record at an offset. Null if the run has no record there.</summary>
     public RecordDigest? DigestAt(long offset)
     {
-        foreach (ref readonly var record in CollectionsMarshal.AsSpan(records))
-            if (record.Offset == offset) return RecordDigest.Of(record.TimestampMs, record.ValueInLog.Span);
-        foreach (ref readonly var record in CollectionsMarshal.AsSpan(split))
-            if (record.Offset == offset) return RecordDigest.Of(record.TimestampMs, record.Value.Span);
+        var all = CollectionsMarshal.AsSpan(records);
+        for (var index = all.Length - 1; index >= 0; index--)
+        {
+            if (all[index].Offset == offset) return RecordDigest.Of(all[index].TimestampMs, all[index].ValueInLog.Span);
+        }
+
         return null;
     }
 
@@ -109,44 +106,33 @@ internal sealed class RoutedRun
         chunks.Clear();
         outputs.Clear();
         records.Clear();
-        split.Clear();
         routed.Clear();
         RunPool.Return(this);
     }
 
-    internal void Begin(SourceOpening opening, long version, long from)
+    /// <summary>Begins the run with its records, and takes over their buffers.</summary>
+    internal void Begin(SourceOpening opening, long version, long from, ReadOnlySpan<LogRecord> fetched)
     {
-        (Opening, Version, From, To) = (opening, version, from, from);
-        Last = null;
+        Opening = opening;
+        Version = version;
+        From = from;
+        To = fetched.IsEmpty ? from : fetched[^1].Offset + 1;
         Bytes = 0;
-        RecordCount = 0;
-        Behind = 0;
         holders = 1;
         starts = [];
-    }
-
-    internal void Add(RecordRouting rules, in LogRecord record)
-    {
-        Hold(record);
-        Bytes += record.Value.Length;
-        Route(rules, record);
-        split.Add((record.Offset, record.TimestampMs, record.ValueInLog));
-        EndWith(record);
-        RecordCount++;
-    }
-
-    /// <summary>Adds the records of a keyed partition without splitting them.</summary>
-    internal void Add(IReadOnlyList<LogRecord> read)
-    {
-        records.AddRange(read);
-        foreach (ref readonly var record in CollectionsMarshal.AsSpan(records))
+        records.AddRange(fetched);
+        foreach (ref readonly var record in fetched)
         {
             Hold(record);
             Bytes += record.Value.Length;
         }
+    }
 
-        EndWith(records[^1]);
-        RecordCount = records.Count;
+    /// <summary>Splits the records into the events of all shards.</summary>
+    internal void Split(RecordRouting rules)
+    {
+        foreach (ref readonly var record in CollectionsMarshal.AsSpan(records)) Route(rules, record);
+        IndexRows(rules.ShardCount);
     }
 
     // Records that were fetched together usually share one chunk.
@@ -155,13 +141,6 @@ internal sealed class RoutedRun
         if (record.Chunk is not { } chunk) return;
         if (chunks.Count > 0 && chunks[^1] is var last && last.Chunk == chunk) chunks[^1] = (chunk, last.Records + 1);
         else chunks.Add((chunk, 1));
-    }
-
-    private void EndWith(in LogRecord last)
-    {
-        Last = new RecordDigest(last.TimestampMs, 0);
-        lastValue = last.ValueInLog;
-        To = last.Offset + 1;
     }
 
     private void Route(RecordRouting rules, in LogRecord record)
@@ -173,12 +152,13 @@ internal sealed class RoutedRun
     }
 
     /// <summary>Completes the run. Afterwards only <see cref="Trace"/> changes it, before any shard receives it.</summary>
-    internal void End(long to, long behind, int shards)
+    /// <param name="to">The offset up to which the log holds no further record.</param>
+    /// <param name="logEnd">The last known log end offset.</param>
+    internal void End(long to, long logEnd)
     {
-        if (Last is { } last) Last = RecordDigest.Of(last.TimestampMs, lastValue.Span);
-        lastValue = default;
-        (To, Behind) = (Math.Max(To, to), behind);
-        IndexRows(shards);
+        Last = DigestAt(To - 1);
+        To = Math.Max(To, to);
+        Behind = Math.Max(0, logEnd - To);
     }
 
     private void IndexRows(int shards)

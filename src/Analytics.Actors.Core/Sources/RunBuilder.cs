@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 
@@ -23,7 +24,7 @@ internal sealed class RunBuilder(Func<long, ShardSettings> versions)
     public void Read(SourceOpening opening, long from, IReadOnlyList<LogRecord> records, long to, long end, List<RoutedRun> runs)
     {
         if (from < opening.WarmUntil) BuildWarm(opening, from, records, to, end, runs);
-        else Build(opening, from, records, to, end, runs);
+        else Build(opening, from, AsSpan(records), to, end, runs);
     }
 
     // No run crosses the end of the warm history, because a shard may have to wait there.
@@ -32,67 +33,66 @@ internal sealed class RunBuilder(Func<long, ShardSettings> versions)
         var until = opening.WarmUntil;
         List<LogRecord> warm = [.. records.TakeWhile(record => record.Offset < until).Select(record => record with { IsWarm = true })];
         var hasLive = warm.Count < records.Count || to > until;
-        Build(opening, from, warm, hasLive ? until : to, end, runs);
-        if (hasLive) Build(opening, until, [.. records.Skip(warm.Count)], to, end, runs);
+        Build(opening, from, AsSpan(warm), hasLive ? until : to, end, runs);
+        if (hasLive) Build(opening, until, AsSpan(records)[warm.Count..], to, end, runs);
     }
 
-    private void Build(SourceOpening opening, long from, IReadOnlyList<LogRecord> records, long to, long end, List<RoutedRun> runs)
+    private void Build(SourceOpening opening, long from, ReadOnlySpan<LogRecord> records, long to, long end, List<RoutedRun> runs)
     {
-        RoutedRun? run = null;
-        var shards = 0;
-        if (opening.Reader is not null && records.Count > 0)
+        if (opening.Reader is not null && !records.IsEmpty)
         {
             // The only reader of a partition need not agree with other shards, so it splits the records itself with its current rules.
-            run = RunPool.Rent();
-            run.Begin(opening, opening.Rules.VersionAt(records[^1].Offset), from);
-            run.Add(records);
-            run.End(to, Math.Max(0, end - Math.Max(to, run.To)), shards);
-            runs.Add(run);
+            Begin(opening, opening.Rules.VersionAt(records[^1].Offset), from, records, runs).End(to, end);
             return;
         }
 
         if (opening.Barrier < to) to = opening.Barrier.Value;
-        for (var index = 0; index < records.Count; index++)
+        while (!records.IsEmpty && records[^1].Offset >= opening.Barrier)
         {
-            var record = records[index];
-            if (record.Offset >= opening.Barrier)
-            {
-                // The log has no further record before the resharding barrier.
-                to = opening.Barrier.Value;
-                record.Chunk?.Release();
-                continue;
-            }
-
-            var version = opening.Rules.VersionAt(record.Offset);
-            if (run is not null && (run.Version != version || run.Bytes > RunBytesMax))
-            {
-                run.End(record.Offset, end - record.Offset, shards);
-                from = run.To;
-                runs.Add(run);
-                run = null;
-            }
-
-            var routing = RulesOf(version);
-            shards = routing.ShardCount;
-            if (run is null)
-            {
-                run = RunPool.Rent();
-                run.Begin(opening, version, from);
-            }
-
-            run.Add(routing, record);
+            // The log has no further record before the resharding barrier.
+            to = opening.Barrier.Value;
+            records[^1].Chunk?.Release();
+            records = records[..^1];
         }
 
-        if (run is null)
+        if (records.IsEmpty && to > from) Begin(opening, opening.Rules.VersionAt(from), from, [], runs).End(to, end);
+        while (!records.IsEmpty)
         {
-            if (to <= from) return;
-            run = RunPool.Rent();
-            run.Begin(opening, opening.Rules.VersionAt(from), from);
+            var version = opening.Rules.VersionAt(records[0].Offset);
+            var count = RunLength(opening, version, records);
+            var run = Begin(opening, version, from, records[..count], runs);
+            run.Split(RulesOf(version));
+            records = records[count..];
+            run.End(records.IsEmpty ? to : records[0].Offset, end);
+            from = run.To;
         }
-
-        run.End(to, Math.Max(0, end - Math.Max(to, run.To)), shards);
-        runs.Add(run);
     }
+
+    private static RoutedRun Begin(SourceOpening opening, long version, long from, ReadOnlySpan<LogRecord> records, List<RoutedRun> runs)
+    {
+        var run = RunPool.Rent();
+        run.Begin(opening, version, from, records);
+        runs.Add(run);
+        return run;
+    }
+
+    // A run ends when it exceeds its size limit, or where another configuration version begins.
+    private static int RunLength(SourceOpening opening, long version, ReadOnlySpan<LogRecord> records)
+    {
+        var count = 1;
+        long bytes = records[0].Value.Length;
+        while (count < records.Length && bytes <= RunBytesMax && opening.Rules.VersionAt(records[count].Offset) == version)
+            bytes += records[count++].Value.Length;
+        return count;
+    }
+
+    private static ReadOnlySpan<LogRecord> AsSpan(IReadOnlyList<LogRecord> records) => records switch
+    {
+        List<LogRecord> list => CollectionsMarshal.AsSpan(list),
+        LogRecord[] array => array,
+        ArraySegment<LogRecord> segment => segment.AsSpan(),
+        _ => records.ToArray(),
+    };
 
     /// <summary>The settings that apply to the record at this offset.</summary>
     public ShardSettings SettingsAt(SourceOpening opening, long offset) => versions(opening.Rules.VersionAt(offset));

@@ -19,7 +19,7 @@ internal sealed class WarmingPartitions(PipelineConfiguration pipeline)
 
     public bool IsEmpty => untilOffsets.Count == 0;
 
-    /// <summary>Increases whenever a partition stops warming, so that the fetches of the waiting partitions resume.</summary>
+    /// <summary>Increases whenever a partition stops warming, so that the waiting partitions are checked again.</summary>
     public int Version { get; private set; }
 
     /// <summary>Registers an opened partition with the shard's position in it.</summary>

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
@@ -197,11 +198,11 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var schemas = SchemaDecoder.For(kafka, parts.Store as ISchemaVerdictStore, context.Observer.Warn, parts.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), parts.Store, connections.Lookup, versions, router,
             context.Observer, options.NodeId, options.Commit.Interval, parts.Time, parts.AlignsShards);
-        return new SourceReaders(opener, new SourceHub(new RunMailboxes(router), CreateConsumers, parts.Time));
+        return new SourceReaders(opener, new SourceHub(router, CreateConsumers, parts.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
 
-        SourceConsumers CreateConsumers(Action<RunArrived> take) => new(
+        SourceConsumers CreateConsumers(Action<RunFetched> take) => new(
             kafka, group, opener.SettingsOf, fetched =>
             {
                 traces.Trace(fetched.Run);

@@ -150,7 +150,7 @@ internal sealed class OfflineRunner
         runs.Clear();
         oneRecord[0] = record;
         reader.Read(opening, next, oneRecord, offset + 1, offset + 1, runs);
-        Post(new RunArrived(runs.Single(), FetchStream.Front));
+        Post(new RunArrived(runs.Single()));
     }
 
     private void Post(NodeMessage message) => work.Enqueue((message, null));

@@ -38,8 +38,8 @@ internal sealed class HubHost
     public void Handle(HubMessage message) => process.Post(() => mailbox.Post(() =>
     {
         if (Cluster.Bug.OnHubMessage(process, message) is not { } received) return;
-        if (received is ExecutorRequested { Executor: var executor, Request: var request })
-            World.Log(() => $"{process.Name} executor {executor} {Describe(request)}");
+        if (received is ReadersReported reported)
+            World.Log(() => $"{process.Name} executor {reported.Executor}: {string.Join("; ", reported.Reports.Select(Describe))}");
         List<NodeEffect> effects = [];
         hub.Handle(received, NowMs, effects);
         Cluster.Bug.OnHubEffects(effects);
@@ -56,21 +56,21 @@ internal sealed class HubHost
             case ReadSource read: process.Sources.Read(read); break;
             case PauseSource pause: process.Sources.Pause(pause); break;
             case StopSource stop: process.Sources.Stop(stop); break;
-            case DeliverRun deliver:
-                World.Log(() => $"{process.Name} executor {deliver.Executor} {Describe(deliver)}");
-                process.Handle(deliver.Arrived, process.Executors.All[deliver.Executor]);
+            case DeliverRun(var executor, var run, var stream, var shards):
+                World.Log(() =>
+                    $"{process.Name} executor {executor} gets {run.Partition} {run.From} to {run.To}, {stream}, for shards {string.Join(',', shards)}");
+                process.Handle(new RunArrived(run, shards), process.Executors.All[executor]);
                 break;
             default: throw new InvalidOperationException(effect.ToString());
         }
     }
 
-    private static string Describe(NodeEffect effect) => effect switch
+    private static string Describe(ReaderReport report) => $"shard {report.Shard} " + report switch
     {
-        ReadSource read => $"requests {read.Opening.Partition} from {read.From}, {read.Stream}",
-        PauseSource pause => $"{(pause.Pause ? "pauses" : "resumes")} {pause.Partition}, {pause.Stream}",
-        StopSource stop => $"stops {stop.Partition}, {stop.Stream}",
-        DeliverRun { Arrived: var (run, stream) } => $"gets {run.Partition} {run.From} to {run.To}, {stream}",
-        _ => effect.ToString(),
+        ReaderStarted started => $"reads {started.Opening.Partition} from {started.From}",
+        ReadinessChanged changed => $"is {(changed.IsReady ? "ready for" : "busy with")} {changed.Partition}",
+        ReaderStopped stopped => $"stops reading {stopped.Partition}",
+        _ => "makes progress",
     };
 
     private void PlanTick()

@@ -200,7 +200,7 @@ internal sealed class SimulatedProcess
         switch (effect)
         {
             case SendMessage send: Send(send.Message); break;
-            case ReadSource or PauseSource or StopSource: Hub.Handle(new ExecutorRequested(from.Index, effect)); break;
+            case ReportReaders report: Hub.Handle(new ReadersReported(from.Index, report.Reports)); break;
             case AnnounceShard: break;
             case IsolationEffect isolation: Executors.Coordinate(from, isolation); break;
             case BeginCall begin:

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Nodes;
 
 namespace Analytics.Actors.Simulation;
 
@@ -13,7 +12,7 @@ internal static class ExecutorBugs
         {
             OnHubEffects = effects =>
             {
-                foreach (var deliver in effects.OfType<DeliverRun>()) deliver.Arrived.Run.Retain();
+                foreach (var deliver in effects.OfType<DeliverRun>()) deliver.Run.Retain();
             },
         },
         () => new("hub-never-pauses", "7: the hub stops fetching when no reader has room")

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 
 namespace Analytics.Actors.Simulation;
@@ -26,7 +27,7 @@ internal static class OwnershipBugs
         () => new("store-id-not-renewed", "4: a restored backup gets a store id of its own") { KeepsStoreId = true },
         () => new("pause-ignored", "7: of a source whose shards are full no more is fetched")
         {
-            OnEffect = (_, effect) => effect is PauseSource { Pause: true } ? [] : [effect],
+            OnEffect = (_, effect) => [PlantedBugs.ChangeReports(effect, report => report is ReadinessChanged ? null : report)],
         },
         () => new("stations-never-passivated", "7: stations in memory are bounded") { OnSettings = settings => settings with { StationsMax = 10_000 } },
     ];

@@ -1,8 +1,10 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Shards;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Simulation;
@@ -51,6 +53,10 @@ internal static class PlantedBugs
                     checkpoint with { Positions = checkpoint.Positions.Select(position => RestoreChecksum(process, position)).ToList() }).ToList())
             : effect],
     };
+
+    /// <summary>Changes the reports in an effect for the fetch hub. Returning null omits a report.</summary>
+    internal static NodeEffect ChangeReports(NodeEffect effect, Func<ReaderReport, ReaderReport?> change) =>
+        effect is ReportReaders report ? new ReportReaders([.. report.Reports.Select(change).OfType<ReaderReport>()]) : effect;
 
     internal static List<EntityState> Change(IReadOnlyList<EntityState> rows, EntityKind kind, Func<EntityState, EntityState?> change) =>
         rows.Select(row => row.Kind == kind && row.State is not null ? change(row) : row).OfType<EntityState>().ToList();

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
 using static Analytics.Actors.Simulation.PlantedBugs;
@@ -53,7 +54,8 @@ internal static class RecoveryBugs
         }),
         () => new("reading-begins-too-late", "2: reading begins at the stored position")
         {
-            OnEffect = (_, effect) => [effect is ReadSource { From: > 0 } read ? read with { From = read.From + 1 } : effect],
+            OnEffect = (_, effect) =>
+                [ChangeReports(effect, report => report is ReaderStarted { From: > 0 } started ? started with { From = started.From + 1 } : report)],
         },
     ];
 

@@ -36,15 +36,15 @@ internal static class SourceBugs
         () => InSources("source-position-not-stored", "2: a shard has its position in every source in its checkpoint", _ => null),
         () => new("nothing-for-who-is-behind", "3: a shard that is behind gets a fetch of its own")
         {
-            OnEffect = (_, effect) => effect is ReadSource { Stream: FetchStream.Behind } ? [] : [effect],
-        },
-        () => new("nothing-for-the-executor-behind", "3: an executor that is behind gets a fetch of its own")
-        {
             OnHubEffects = effects => effects.RemoveAll(effect => effect is ReadSource { Stream: FetchStream.Behind }),
+        },
+        () => new("shard-never-ready-again", "7: reading resumes when a shard has taken its waiting runs")
+        {
+            OnEffect = (_, effect) => [PlantedBugs.ChangeReports(effect, report => report is ReadinessChanged { IsReady: true } ? null : report)],
         },
         () => new("source-read-by-nobody-after-takeover", "2: what a shard has read in part is read on by its next owner")
         {
-            OnEffect = (_, effect) => effect is ReadSource { From: > 0 } ? [] : [effect],
+            OnEffect = (_, effect) => [PlantedBugs.ChangeReports(effect, report => report is ReaderStarted { From: > 0 } ? null : report)],
         },
         () => InRuns("bad-item-forgotten", "8: what cannot be used is a dead letter", run => Each(run, (ref Core.Protocol.RoutedEvents.Record record) =>
         {

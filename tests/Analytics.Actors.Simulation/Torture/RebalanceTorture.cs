@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Routing;
 
 namespace Analytics.Actors.Simulation;

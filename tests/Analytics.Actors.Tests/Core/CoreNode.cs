@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
@@ -12,6 +13,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Pipeline;
 
@@ -374,6 +376,7 @@ internal sealed class CoreNode
         private readonly List<(string Lane, Action Do)> work = [];
         private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), SharedReading> sources = [];
         private readonly HashSet<TopicPartition> opened = [];
+        private readonly FetchHub hub = new(FetchLimits.Default);
         private readonly RunBuilder reader;
         private readonly List<SeenCall> waiting = [];
         private readonly IReadOnlySet<string> sourceTopics;
@@ -406,7 +409,7 @@ internal sealed class CoreNode
         public NodeCore Core { get; }
         public ShardSettings Settings { get; }
 
-        public long? NextDueMs => Core.NextDueMs;
+        public long? NextDueMs => DueTimes.Earlier(Core.NextDueMs, hub.NextDueMs);
 
         public void Begin()
         {
@@ -433,7 +436,11 @@ internal sealed class CoreNode
             return true;
         }
 
-        public void TimePassed() => Tell(new TimePassed());
+        public void TimePassed()
+        {
+            Send(new HubTimePassed());
+            Tell(new TimePassed());
+        }
 
         public void Appended(TopicPartition partition)
         {
@@ -442,6 +449,7 @@ internal sealed class CoreNode
 
         public void Tell(NodeMessage message)
         {
+            if (message is SourceOpened source) Send(new PartitionOpened(source.Opening));
             List<NodeEffect> effects = [];
             Core.Handle(message, node.NowMs, effects);
             Core.Settle(node.NowMs, effects);
@@ -456,6 +464,13 @@ internal sealed class CoreNode
             var call = waiting[index];
             waiting.RemoveAt(index);
             Tell(new CallReturned(call.Call.Id, outcome, releases));
+        }
+
+        private void Send(HubMessage message)
+        {
+            List<NodeEffect> effects = [];
+            hub.Handle(message, node.NowMs, effects);
+            foreach (var effect in effects) CarryOut(effect);
         }
 
         private void Open(TopicPartition partition)
@@ -501,7 +516,7 @@ internal sealed class CoreNode
 
                 reader.Read(reading.Opening, reading.Next, records, next, next, runs);
                 reading.Next = next;
-                Tell(new RunArrived(runs.Single(), stream));
+                Send(new RunFetched(runs.Single(), stream));
                 PumpSource(partition, stream);
             });
         }
@@ -523,6 +538,12 @@ internal sealed class CoreNode
                         var loaded = node.store.LoadAsync(load, default).AsTask().GetAwaiter().GetResult();
                         Do("load", () => Tell(loaded));
                     });
+                    break;
+                case ReportReaders report:
+                    Send(new ReadersReported(0, report.Reports));
+                    break;
+                case DeliverRun delivery:
+                    Do("mailbox", () => Tell(new RunArrived(delivery.Run, delivery.Shards)));
                     break;
                 case ReadSource read:
                     sources[(read.Opening.Partition, read.Stream)] = new SharedReading { Opening = read.Opening, Next = read.From };

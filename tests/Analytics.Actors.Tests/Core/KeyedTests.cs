@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -144,14 +145,15 @@ public class KeyedTests
     }
 
     [Fact]
-    public void A_full_shard_pauses_a_partition_once_a_run_of_it_waits()
+    public void A_full_shard_is_not_ready_for_a_partition_once_a_run_of_it_waits()
     {
         var settings = Settings(isKeyed: true) with { CallsMax = 1 };
         var core = new NodeCore(new NodeSettings { Shards = settings });
         List<NodeEffect> effects = [];
         var shard = Start(core, settings, effects, out var sources);
         core.Settle(0, effects);
-        effects.OfType<ReadSource>().Select(read => read.Opening.Partition).ShouldBe([new TopicPartition("METERS", 0)]);
+        effects.OfType<ReportReaders>().Single().Reports.Cast<ReaderStarted>().Select(read => read.Opening.Partition)
+            .ShouldBe([new TopicPartition("METERS", 0)]);
         effects.Clear();
         // Its stations have to be loaded first; then the call begins.
         core.Handle(sources.Read(Record(0, SmallPipelines.Values(1, StationOf(0)))), 0, effects);
@@ -162,7 +164,7 @@ public class KeyedTests
         core.Handle(sources.Read(Record(1, SmallPipelines.Values(2, StationOf(0)))), 0, effects);
         core.Settle(0, effects);
         shard.PositionOf(new TopicPartition("METERS", 0)).ShouldBe(1);
-        effects.OfType<PauseSource>().ShouldBe([new PauseSource(new TopicPartition("METERS", 0), FetchStream.Front, true)]);
+        effects.OfType<ReportReaders>().Single().Reports.ShouldBe([new ReadinessChanged(shard.Id, new TopicPartition("METERS", 0), IsReady: false)]);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
@@ -47,7 +48,7 @@ public class NodeDecisionTests
         Read(Zero, 0);
         core.Running.ShouldBeEmpty();
         Handle(new ShardTakenOver(TakeOver(One)));
-        Take<ReadSource>().Select(read => (read.Opening.Partition, read.From)).ShouldBe([(new TopicPartition(Meters, 1), 0)]);
+        TakeReports<ReaderStarted>().Select(read => (read.Opening.Partition, read.From)).ShouldBe([(new TopicPartition(Meters, 1), 0)]);
         core.Running.Single().Id.ShouldBe(One);
     }
 
@@ -177,10 +178,10 @@ public class NodeDecisionTests
         Read(Zero, 1);
         CommitAll();
         Handle(new ShardsLost([Zero]));
-        Take<StopSource>().Count().ShouldBe(1);
+        TakeReports<ReaderStopped>().Count().ShouldBe(1);
         Handle(new ShardsAssigned([Zero]));
         Handle(new ShardTakenOver(TakeOver(Zero)));
-        Take<ReadSource>().First().From.ShouldBe(3);
+        TakeReports<ReaderStarted>().First().From.ShouldBe(3);
         // An echo from before the seek changes nothing.
         Read(Zero, 1);
         core.Find(Zero)!.DuplicateEvents.ShouldBe(0);
@@ -219,7 +220,7 @@ public class NodeDecisionTests
         Handle(new CommitFinished(outcomes), Now + 1_000);
         Take<Warn>().Single().Text.ShouldContain("fenced");
         Take<AbandonShard>().Single().Shard.ShouldBe(Zero);
-        Take<StopSource>().Select(effect => effect.Partition.Partition).ShouldBe([0]);
+        TakeReports<ReaderStopped>().Select(effect => effect.Partition.Partition).ShouldBe([0]);
         Take<ReleaseShard>().ShouldBeEmpty();
         core.Phases.ShouldBe([(Zero, ShardPhase.Waiting), (One, ShardPhase.Running)]);
         Handle(new TimePassed(), core.NextDueMs!.Value + 2_000);
@@ -323,7 +324,7 @@ public class NodeDecisionTests
         Read(Zero, 0);
         Handle(new ShardsRevoked([Zero]));
         core.Phases.Single().Phase.ShouldBe(ShardPhase.Releasing);
-        Take<StopSource>().Count().ShouldBe(1);
+        TakeReports<ReaderStopped>().Count().ShouldBe(1);
         Handle(new TimePassed(), Now + 2_000);
         effects.OfType<Commit>().ShouldAllBe(commit => !commit.Checkpoints.Single().Release);
         Finish(Now + 2_000);
@@ -531,6 +532,8 @@ public class NodeDecisionTests
         effects.RemoveAll(effect => effect is T);
         return taken;
     }
+
+    private IEnumerable<T> TakeReports<T>() => Take<ReportReaders>().SelectMany(effect => effect.Reports).OfType<T>();
 
     private NodeMessage Load(ShardLoad load) => store.LoadAsync(load, default).AsTask().GetAwaiter().GetResult();
 

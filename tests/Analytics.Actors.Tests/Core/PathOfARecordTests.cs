@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -45,7 +46,11 @@ public class PathOfARecordTests
         Handle(new ShardsAssigned([Zero]));
         Take<TakeOver>();
         Handle(new ShardTakenOver(await store.TakeOverAsync(Zero, "node", default)));
-        Handle(new SourceOpened(new SourceOpening(Source, 0, 0, 0, null, new SourceRules(Source, 0, [new RulesFrom(0, 0)]))));
+        var opening = new SourceOpening(Source, 0, 0, 0, null, new SourceRules(Source, 0, [new RulesFrom(0, 0)]));
+        var hub = new FetchHub(FetchLimits.Default);
+        hub.Handle(new PartitionOpened(opening), nowMs, effects);
+        Handle(new SourceOpened(opening));
+        hub.Handle(new ReadersReported(0, Take<ReportReaders>().Reports), nowMs, effects);
         var order = Take<ReadSource>();
         order.From.ShouldBe(0);
 
@@ -56,8 +61,12 @@ public class PathOfARecordTests
         var run = runs.ShouldHaveSingleItem();
         run.Manifests.Count.ShouldBe(0, "a batch of one station opens with it");
 
+        // The hub delivers the run to the executors whose shards are at its position.
+        hub.Handle(new RunFetched(run, order.Stream), nowMs, effects);
+        var delivery = Take<DeliverRun>();
+
         // On the shard thread, the node core passes the run to the shard, which must load the station first.
-        Handle(new RunArrived(run, order.Stream));
+        Handle(new RunArrived(delivery.Run, delivery.Shards));
         var load = Take<LoadStations>();
         load.Stations.ShouldBe(["S1"]);
 

@@ -35,6 +35,6 @@ internal sealed class SourceFeed(ShardSettings settings)
         ends[partition] = to;
         List<RoutedRun> runs = [];
         reader.Read(openings[partition], from, records, to, to, runs);
-        return new RunArrived(runs.Single(), FetchStream.Front);
+        return new RunArrived(runs.Single());
     }
 }

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
@@ -22,7 +22,7 @@ internal sealed class CountingLog
         BufferBytes = 6_000, ProgressBytes = 3_000, NearOffsets = 50, BacklogOffsets = 100,
     };
 
-    private static readonly ShardSettings Settings = new()
+    public static readonly ShardSettings Settings = new()
     {
         Pipeline = PipelineFiles.Valid(SmallPipelines.OneModule()), Group = "test", ShardCount = 4, StoreId = "c0decafe0123",
     };
@@ -42,7 +42,7 @@ internal sealed class CountingLog
         return new SourceOpening(source, incarnation, 0, 0, null, new SourceRules(source, incarnation, [new RulesFrom(0, 0)]));
     }
 
-    private RoutedRun Read(SourceOpening opening, long from)
+    public RoutedRun Read(SourceOpening opening, long from)
     {
         var to = Math.Min(End, from + RunLength);
         var chunk = RecordChunk.Rent(64 * RunLength, (int)(to - from));
@@ -60,7 +60,7 @@ internal sealed class CountingLog
         return runs.Single();
     }
 
-    /// <summary>Executes fetch orders as the Kafka consumers of one node do.</summary>
+    /// <summary>Executes fetch requests as the Kafka consumers of one node do.</summary>
     public sealed class Consumer(CountingLog log)
     {
         private readonly Dictionary<(TopicPartition, FetchStream Stream), (SourceOpening Opening, long Next, bool IsPaused)> assigned = [];
@@ -77,13 +77,13 @@ internal sealed class CountingLog
         }
 
         /// <summary>Fetches one run for each assignment that is not paused.</summary>
-        public List<RunArrived> Poll()
+        public List<RunFetched> Poll()
         {
-            List<RunArrived> fetched = [];
+            List<RunFetched> fetched = [];
             foreach (var (key, (opening, next, isPaused)) in assigned.ToList())
             {
                 if (isPaused || next >= log.End) continue;
-                fetched.Add(new RunArrived(log.Read(opening, next), key.Stream));
+                fetched.Add(new RunFetched(log.Read(opening, next), key.Stream));
                 assigned[key] = (opening, fetched[^1].Run.To, false);
             }
 

@@ -1,4 +1,5 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 
@@ -8,15 +9,59 @@ namespace Analytics.Actors.Tests.Fetching;
 public sealed class SharedFetchTests
 {
     private const long StepMs = 10, End = 10_000;
+    private const int Executors = 2;
 
     private readonly CountingLog log = new() { End = End };
     private readonly CountingLog.Consumer consumer;
-    private readonly SharedFetch fetch = new(CountingLog.Open(0), CountingLog.Limits);
+    private readonly FetchHub hub = new(CountingLog.Limits);
+    private readonly SourceOpening opening = CountingLog.Open(0);
     private readonly List<Reader> readers = [];
-    private readonly Queue<RunArrived> inFlight = new();
+    private readonly Queue<RunFetched> inFlight = new();
+    private readonly List<ReaderReport> starts = [];
     private long nowMs;
+    private int deliveries;
 
-    public SharedFetchTests() => consumer = new CountingLog.Consumer(log);
+    public SharedFetchTests()
+    {
+        consumer = new CountingLog.Consumer(log);
+        Handle(new PartitionOpened(opening));
+    }
+
+    [Fact]
+    public void The_shards_of_all_executors_share_one_fetch_and_each_executor_gets_a_run_once()
+    {
+        log.End = 100;
+        for (var count = 0; count < 6; count++) Add(0);
+        RunUntil(() => readers.All(reader => reader.Position == log.End));
+        (log.Fetched, log.Held, deliveries).ShouldBe((100, 0, Executors * 100 / CountingLog.RunLength));
+        hub.NextDueMs.ShouldBeNull();
+    }
+
+    [Fact]
+    public void A_partition_is_paused_only_while_no_shard_is_ready()
+    {
+        var (one, other) = (Add(0), Add(0));
+        one.Allowance = 0;
+        other.Allowance = 2;
+        RunUntil(() => nowMs > 5_000);
+        log.Fetched.ShouldBe(3 * CountingLog.RunLength);
+        other.Allowance = 2;
+        RunUntil(() => nowMs > 10_000);
+        log.Fetched.ShouldBe(5 * CountingLog.RunLength);
+    }
+
+    [Fact]
+    public void Runs_and_reports_of_an_earlier_opening_are_ignored()
+    {
+        var reader = Add(0);
+        RunUntil(() => reader.Position > 0);
+        var late = consumer.Poll().Single();
+        Handle(new PartitionOpened(CountingLog.Open(0, incarnation: 1)));
+        Handle(late);
+        Add(0);
+        RunUntil(() => nowMs > 100);
+        (reader.Position, consumer.AssignedCount, log.Held).ShouldBe((CountingLog.RunLength, 0, 0));
+    }
 
     [Theory]
     [InlineData(0)]
@@ -136,50 +181,86 @@ public sealed class SharedFetchTests
         var lagging = Add(0);
         RunUntil(() => lagging.Position >= 40);
         log.Held.ShouldBeGreaterThan(4);
-        List<NodeEffect> effects = [];
-        foreach (var reader in readers) fetch.Remove(reader, effects);
-        effects.ForEach(effect => consumer.Execute(effect));
+        foreach (var reader in readers)
+        {
+            Report(reader, new ReaderStopped(reader.Shard, opening.Partition));
+            while (reader.Runs.TryDequeue(out var run)) run.Release();
+        }
+
         (consumer.AssignedCount, log.Held).ShouldBe((0, 0));
     }
 
     private Reader Add(long position)
     {
-        readers.Add(new Reader { Position = position });
-        fetch.Add(readers[^1], nowMs);
-        return readers[^1];
+        var reader = new Reader(new ShardId(readers.Count)) { Position = position };
+        readers.Add(reader);
+        starts.Add(new ReaderStarted(reader.Shard, opening, position));
+        return reader;
     }
 
     private void RunUntil(Func<bool> isDone, int runsInFlight = 0, Action? each = null)
     {
+        foreach (var reports in starts.GroupBy(start => start.Shard.Value % Executors)) Handle(new ReadersReported(reports.Key, [.. reports]));
+        starts.Clear();
         for (; !isDone(); nowMs += StepMs)
         {
             nowMs.ShouldBeLessThan(600_000, string.Join(' ', readers.Select(reader => reader.Position)));
             each?.Invoke();
-            List<NodeEffect> effects = [];
-            fetch.Settle(nowMs, effects);
-            effects.ForEach(effect => consumer.Execute(effect));
+            if (hub.NextDueMs <= nowMs) Handle(new HubTimePassed());
             var fetched = consumer.Poll();
             fetched.ForEach(inFlight.Enqueue);
-            while (inFlight.Count > (fetched.Count == 0 ? 0 : runsInFlight) && inFlight.Dequeue() is var arrived) fetch.Read(arrived.Run, arrived.Stream, nowMs, []);
+            while (inFlight.Count > (fetched.Count == 0 ? 0 : runsInFlight)) Handle(inFlight.Dequeue());
+            readers.ForEach(TakeRuns);
         }
     }
 
-    private sealed class Reader() : RunReader(new ReaderPace(CountingLog.Limits))
+    private void TakeRuns(Reader reader)
     {
+        for (; reader.Allowance > 0 && reader.Runs.TryDequeue(out var run); reader.Allowance--)
+        {
+            reader.Position.ShouldBeInRange(run.From, run.To - 1);
+            reader.Position = run.To;
+            reader.TakenBytes += run.Weight;
+            run.Release();
+            if (reader.TakenBytes < CountingLog.Limits.ProgressBytes) continue;
+            reader.TakenBytes = 0;
+            Report(reader, new ReaderProgressed(reader.Shard));
+        }
+
+        if (reader.IsReady == (reader.Runs.Count == 0)) return;
+        reader.IsReady = !reader.IsReady;
+        Report(reader, new ReadinessChanged(reader.Shard, opening.Partition, reader.IsReady));
+    }
+
+    private void Report(Reader reader, ReaderReport report) => Handle(new ReadersReported(reader.Shard.Value % Executors, [report]));
+
+    private void Handle(HubMessage message)
+    {
+        List<NodeEffect> effects = [];
+        hub.Handle(message, nowMs, effects);
+        foreach (var delivery in effects.Where(effect => !consumer.Execute(effect)).Cast<DeliverRun>())
+        {
+            deliveries++;
+            foreach (var shard in delivery.Shards)
+            {
+                delivery.Executor.ShouldBe(shard.Value % Executors);
+                delivery.Run.Retain();
+                readers[shard.Value].Runs.Enqueue(delivery.Run);
+            }
+
+            delivery.Run.Release();
+        }
+    }
+
+    /// <summary>Stands for a shard, and reports to the hub as <see cref="ShardReader"/> does.</summary>
+    private sealed record Reader(ShardId Shard)
+    {
+        public Queue<RoutedRun> Runs { get; } = new();
         public long Position { get; set; }
+        public long TakenBytes { get; set; }
+        public bool IsReady { get; set; } = true;
 
         /// <summary>How many more runs the reader takes.</summary>
         public int Allowance { get; set; } = int.MaxValue;
-
-        public override long? PositionIn(SourceOpening opening) => Position;
-
-        public override bool IsReady(SourceOpening opening) => Allowance > 0;
-
-        public override bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
-        {
-            Position = run.To;
-            Allowance--;
-            return true;
-        }
     }
 }

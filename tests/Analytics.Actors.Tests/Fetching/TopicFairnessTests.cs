@@ -21,7 +21,7 @@ public sealed class TopicFairnessTests
         WriteBacklog(node, Meters, partitions: 1);
         node.Run();
         node.Shard.Calls.PendingCount.ShouldBeInRange(CallsMax * 3 / 4, CallsMax * 9 / 10);
-        node.Shard.HasWaitingRuns.ShouldBeTrue();
+        node.Core.HasWaitingRuns(node.Shard.Id).ShouldBeTrue();
         node.Shard.Positions[new(Meters, 0)].HasDigest.ShouldBeTrue("a re-created topic must be recognized at a position within a run");
         WriteBacklog(node, Params, partitions: 2);
         node.Run();
@@ -36,7 +36,7 @@ public sealed class TopicFairnessTests
         WriteBacklog(node, Meters, partitions: 1);
         WriteBacklog(node, Params, partitions: 1);
         node.Run();
-        node.Shard.HasWaitingRuns.ShouldBeTrue();
+        node.Core.HasWaitingRuns(node.Shard.Id).ShouldBeTrue();
         node.Shard.IsFull.ShouldBeFalse();
     }
 

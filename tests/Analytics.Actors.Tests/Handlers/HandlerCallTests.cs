@@ -133,7 +133,7 @@ public class HandlerCallTests
         var options = new CoreNodeOptions { Adjust = settings => settings with { CallsMax = callsMax, OutboxBytesMax = bytesMax } };
         var node = new CoreNode(Handled(), options).Hold(Handler);
         for (var number = 0; number < 20; number++) node.Produce(Meters, Values(number, "A"));
-        node.Shard.HasWaitingRuns.ShouldBeTrue();
+        node.Core.HasWaitingRuns(node.Shard.Id).ShouldBeTrue();
         node.Shard.Handlers.PendingCount.ShouldBeInRange(2, 4);
         node.Module(Handler, Echo).Complete(Handler, First, Result("{}"));
         node.Advance(10_000);

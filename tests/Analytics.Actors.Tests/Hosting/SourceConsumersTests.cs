@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
@@ -205,7 +205,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
             });
         }
 
-        private void Take(RunArrived arrived)
+        private void Take(RunFetched arrived)
         {
             var run = arrived.Run;
             lock (gate)

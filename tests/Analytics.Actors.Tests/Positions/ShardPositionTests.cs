@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -52,7 +53,7 @@ public class ShardPositionTests
         Read(1);
         CommitAll();
         Handle(sources.Open(meters, begin: 1, incarnation: 1));
-        Take<ReadSource>().Last().From.ShouldBe(1);
+        Take<ReportReaders>().SelectMany(effect => effect.Reports).OfType<ReaderStarted>().Last().From.ShouldBe(1);
         CommitAll();
 
         var after = TakeOver();

@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
@@ -114,14 +115,18 @@ internal sealed class IsolatedProcess
             case SendOutputs send:
                 foreach (var entry in send.Entries) mailbox.Enqueue(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
                 break;
-            case ReadSource read when read.From < log.Count:
-                List<RoutedRun> runs = [];
-                List<LogRecord> records =
-                    [.. log.Select((text, offset) => new LogRecord(Source, offset, NowMs, Encoding.UTF8.GetBytes(text))).Skip((int)read.From)];
-                reader.Read(read.Opening, read.From, records, log.Count, log.Count, runs);
-                foreach (var run in runs) mailbox.Enqueue(new RunArrived(run, read.Stream));
+            case ReportReaders report:
+                foreach (var started in report.Reports.OfType<ReaderStarted>().Where(started => started.From < log.Count)) Deliver(started, mailbox);
                 break;
         }
+    }
+
+    private void Deliver(ReaderStarted started, Queue<NodeMessage> mailbox)
+    {
+        List<RoutedRun> runs = [];
+        List<LogRecord> records = [.. log.Select((text, offset) => new LogRecord(Source, offset, NowMs, Encoding.UTF8.GetBytes(text))).Skip((int)started.From)];
+        reader.Read(started.Opening, started.From, records, log.Count, log.Count, runs);
+        foreach (var run in runs) mailbox.Enqueue(new RunArrived(run, [started.Shard]));
     }
 
     private void Begin(int executor, ModuleCall call)

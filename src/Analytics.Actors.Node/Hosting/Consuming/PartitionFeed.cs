@@ -1,35 +1,39 @@
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Metrics;
+using Analytics.Actors.Storage;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>
-/// Receives the fetched records of one source partition and builds runs (consecutive records of one partition) from them on the consumer's thread.
+/// One assignment of a source partition to a consumer. It builds runs (consecutive records of one partition) from the fetched records on the consumer's
+/// thread, and passes them to the fetch hub.
 /// </summary>
-/// <param name="from">The first offset to read.</param>
-/// <param name="fetched">Is notified of the fetched records.</param>
 /// <param name="take">Receives the runs.</param>
-/// <param name="lost">Is called if the offset is out of range or the topic was re-created.</param>
 /// <param name="schemas">Decodes schema registry formats. Null if no registry is configured.</param>
-/// <param name="wait">Is called with a schema to look up and the offset at which reading must then resume.</param>
-/// <param name="move">Moves the partition to the other kind of consumer; see <see cref="IRecordSink.OnHandover"/>. Null if it stays.</param>
 internal sealed class PartitionFeed(
-    SourceOpening opening, long from, RunBuilder reader, Action<TopicPartition, IReadOnlyList<LogRecord>> fetched, Action<RoutedRun> take,
-    Action<TopicPartition> lost, SchemaDecoder? schemas = null, Action<SchemaRequest, long>? wait = null, Action<long, bool>? move = null)
-    : IRecordSink
+    ReadSource request, SourceConsumers.Fetcher fetcher, SourceConsumers owner, Action<RunFetched> take, SchemaDecoder? schemas) : IRecordSink
 {
+    private readonly SourceOpening opening = request.Opening;
     private readonly List<RoutedRun> runs = [];
-    private long next = from;
+    private long next = request.From;
     private bool? wantsHeaders;
 
     // While a schema lookup is pending, incoming records are dropped. They are fetched again afterwards.
     private bool isWaiting;
 
-    public bool CanMove => move is not null;
+    public ReadSource Request => request;
+    public SourceConsumers.Fetcher Fetcher => fetcher;
+    public bool IsPaused { get; set; }
+
+    /// <summary>Whether this assignment was superseded. Records that still arrive for it are dropped.</summary>
+    public bool IsOver { get; set; }
+
+    public bool CanMove => request.Stream == FetchStream.Front;
 
     public bool WantsTraces => Traces.IsEnabled;
 
@@ -48,19 +52,19 @@ internal sealed class PartitionFeed(
             if (NeedsHeadersAt(run.Records[index].Offset)) run.AttachHeaders(index);
 
         SchemaRequest? missing = null;
-        var records = schemas?.Decode(run.Records, opening.Incarnation, offset => reader.SettingsAt(opening, offset), out missing) ?? run.Records;
+        var records = schemas?.Decode(run.Records, opening.Incarnation, offset => fetcher.Runs.SettingsAt(opening, offset), out missing) ?? run.Records;
         // The rest is fetched again. Its share of the buffer is released before the loop's thread receives the other records.
         if (records.Count < run.Records.Count) run.Records[^1].Chunk?.Release(run.Records.Count - records.Count);
         if (records.Count > 0)
         {
-            fetched(run.Partition, records);
+            owner.Count(this, records);
             var last = records[^1].Offset + 1;
             Read(records, last, Math.Max(last, run.End ?? last));
         }
 
         run.ReleaseList();
         isWaiting = missing is not null;
-        if (missing is { } request) wait!(request, next);
+        if (missing is { } schema) _ = owner.AwaitSchemaAsync(this, schema, next);
     }
 
     public void OnSkipped(TopicPartition partition, long offset)
@@ -68,19 +72,30 @@ internal sealed class PartitionFeed(
         if (!isWaiting) Read([], offset, offset);
     }
 
-    public void OnOutOfRange(TopicPartition partition, long position) => lost(partition);
+    public void OnOutOfRange(TopicPartition partition, long position) => owner.Reopen(partition);
 
-    public void OnHandover(TopicPartition partition, long next, bool hasMore) => move!(next, hasMore);
+    public void OnHandover(TopicPartition partition, long next, bool hasMore) => owner.Move(this, next, hasMore);
 
     // The only reader of a keyed partition splits every record with the newest rules.
     private bool NeedsHeadersAt(long offset) =>
-        reader.SettingsAt(opening, opening.Reader is null ? offset : long.MaxValue).Pipeline.Sources.GetValueOrDefault(opening.Partition.Topic)
+        fetcher.Runs.SettingsAt(opening, opening.Reader is null ? offset : long.MaxValue).Pipeline.Sources.GetValueOrDefault(opening.Partition.Topic)
             is { NeedsHeaders: true };
 
     private void Read(IReadOnlyList<LogRecord> records, long to, long end)
     {
-        reader.Read(opening, next, records, to, end, runs);
-        foreach (var run in runs) take(run);
+        fetcher.Runs.Read(opening, next, records, to, end, runs);
+        foreach (var run in runs)
+        {
+            if (IsOver)
+            {
+                run.Release();
+                continue;
+            }
+
+            CrashPoint.Reached(CrashPoint.SourceRead);
+            take(new RunFetched(run, request.Stream));
+        }
+
         runs.Clear();
         next = Math.Max(next, to);
     }

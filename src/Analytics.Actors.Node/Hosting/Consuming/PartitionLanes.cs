@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Fetching;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
 

@@ -1,10 +1,10 @@
-using Analytics.Actors.Core.Nodes;
+using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
 using Analytics.Actors.Node.Hosting.Diagnostics;
-using Analytics.Actors.Storage;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
@@ -22,7 +22,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <param name="counts">Returns whether this node reports the fetch metrics of a partition.</param>
 /// <param name="lanes">The number of lanes; see <see cref="LanesFor"/>.</param>
 internal sealed class SourceConsumers(
-    KafkaClientOptions options, string group, Func<long, ShardSettings> versions, Action<RunArrived> take, Action<TopicPartition> lost,
+    KafkaClientOptions options, string group, Func<long, ShardSettings> versions, Action<RunFetched> take, Action<TopicPartition> lost,
     Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors rights, ClientLog? log, SchemaDecoder? schemas = null, int lanes = 1)
     : IAsyncDisposable
 {
@@ -38,14 +38,14 @@ internal sealed class SourceConsumers(
     private const int LaneKilobytesMin = 16 * 1024;
 
     private readonly Lock gate = new();
-    private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), Assignment> assignments = [];
+    private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), PartitionFeed> assignments = [];
     private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource takenOver = new();
     private readonly CancellationTokenSource stopping = new();
     private readonly Dictionary<(int Lane, Role Role), Fetcher> fetchers = [];
     private readonly PartitionLanes placement = new(lanes);
 
-    private enum Role { Front, Backlog, Behind }
+    internal enum Role { Front, Backlog, Behind }
 
     /// <summary>Faults when a consumer stops unexpectedly.</summary>
     public Task Completion => ended.Task;
@@ -53,53 +53,53 @@ internal sealed class SourceConsumers(
     /// <summary>Returns the number of lanes for a node with this many shard executors.</summary>
     public static int LanesFor(int executors) => Math.Min((executors + ExecutorsPerLane - 1) / ExecutorsPerLane, LanesMax);
 
-    public void Read(ReadSource order)
+    public void Read(ReadSource request)
     {
-        var partition = order.Opening.Partition;
+        var partition = request.Opening.Partition;
         lock (gate)
         {
-            if (assignments.GetValueOrDefault((partition, order.Stream)) is not { } reading)
+            if (assignments.GetValueOrDefault((partition, request.Stream)) is not { } feed)
             {
-                Begin(order, placement.Add(partition.Topic, order.Stream), order.Stream == FetchStream.Behind ? Role.Behind : Role.Front);
+                Begin(request, placement.Add(partition.Topic, request.Stream), request.Stream == FetchStream.Behind ? Role.Behind : Role.Front);
                 return;
             }
 
-            reading.IsOver = true;
-            _ = reading.Consumer.Unassign(partition);
+            feed.IsOver = true;
+            _ = feed.Fetcher.Consumer.Unassign(partition);
             // A partition that had a backlog probably still has one.
-            Begin(order, reading.Lane, reading.Role);
+            Begin(request, feed.Fetcher.Lane, feed.Fetcher.Role);
         }
     }
 
     /// <summary>Signals that no takeover is in progress and that all shards have requested their partitions.</summary>
     public void TakenOver() => takenOver.TrySetResult();
 
-    public void Pause(PauseSource order)
+    public void Pause(PauseSource request)
     {
         lock (gate)
         {
-            if (!assignments.TryGetValue((order.Partition, order.Stream), out var reading)) return;
-            reading.IsPaused = order.Pause;
-            _ = order.Pause ? reading.Consumer.Pause(order.Partition) : reading.Consumer.Resume(order.Partition);
+            if (!assignments.TryGetValue((request.Partition, request.Stream), out var feed)) return;
+            feed.IsPaused = request.Pause;
+            _ = request.Pause ? feed.Fetcher.Consumer.Pause(request.Partition) : feed.Fetcher.Consumer.Resume(request.Partition);
         }
     }
 
-    public void Stop(StopSource order)
+    public void Stop(StopSource request)
     {
         lock (gate)
         {
-            if (!assignments.Remove((order.Partition, order.Stream), out var reading)) return;
-            reading.IsOver = true;
-            placement.Remove(order.Partition.Topic, order.Stream, reading.Lane);
-            _ = reading.Consumer.Unassign(order.Partition);
+            if (!assignments.Remove((request.Partition, request.Stream), out var feed)) return;
+            feed.IsOver = true;
+            placement.Remove(request.Partition.Topic, request.Stream, feed.Fetcher.Lane);
+            _ = feed.Fetcher.Consumer.Unassign(request.Partition);
         }
     }
 
     /// <summary>Returns a partition's high watermark as of the last fetch, or null if it is unknown.</summary>
     public Task<long?> EndOf(TopicPartition partition)
     {
-        lock (gate) return assignments.TryGetValue((partition, FetchStream.Front), out var reading)
-            ? reading.Consumer.GetHighWatermark(partition)
+        lock (gate) return assignments.TryGetValue((partition, FetchStream.Front), out var feed)
+            ? feed.Fetcher.Consumer.GetHighWatermark(partition)
             : Task.FromResult<long?>(null);
     }
 
@@ -120,7 +120,7 @@ internal sealed class SourceConsumers(
             ? role switch { Role.Front => "sources", Role.Backlog => "sources-backlog", _ => "sources-behind" }
             : role switch { Role.Front => $"sources-{lane}", Role.Backlog => $"backlog-{lane}", _ => $"behind-{lane}" };
         var kilobytes = Math.Max(options.ConsumerQueueKilobytesMax / lanes, Math.Min(options.ConsumerQueueKilobytesMax, LaneKilobytesMin));
-        fetcher = fetchers[(lane, role)] = new Fetcher(versions, sink => new DataConsumer(
+        fetcher = fetchers[(lane, role)] = new Fetcher(lane, role, versions, sink => new DataConsumer(
             options with { ConsumerQueueKilobytesMax = kilobytes }, group, sink, log, name, rights, role == Role.Front ? FetchMode.Eager : FetchMode.Paced,
             observer.Metrics.BytesFetched));
         _ = fetcher.Consumer.Completion.ContinueWith(failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
@@ -129,47 +129,36 @@ internal sealed class SourceConsumers(
         return fetcher;
     }
 
-    private void Begin(ReadSource order, int lane, Role role, bool hasMore = false)
+    private void Begin(ReadSource request, int lane, Role role, bool hasMore = false)
     {
         // A consumer that was created now would never be disposed.
         if (stopping.IsCancellationRequested) return;
         var fetcher = FetcherOf(lane, role);
-        var reading = new Assignment(order, fetcher.Consumer, lane, role);
-        assignments[(order.Opening.Partition, order.Stream)] = reading;
-        var feed = new PartitionFeed(
-            order.Opening, order.From, fetcher.Runs, (partition, records) =>
-            {
-                // Count each record once per cluster, even if several nodes fetch it or one node refetches it for lagging shards.
-                if (order.Stream == FetchStream.Front && !reading.IsOver && counts(partition))
-                    observer.Fetched(new FetchedRange(partition, order.Opening.Incarnation, records[^1].Offset + 1, records.Count, records[^1].TimestampMs));
-            },
-            run => Take(reading, run), lost, schemas, (schema, next) => _ = AwaitSchemaAsync(reading, schema, next),
-            role == Role.Behind ? null : (next, continues) => Move(reading, next, continues));
-        _ = fetcher.Consumer.Assign(order.Opening.Partition, order.From, feed, hasMore);
+        var feed = new PartitionFeed(request, fetcher, this, take, schemas);
+        assignments[(request.Opening.Partition, request.Stream)] = feed;
+        _ = fetcher.Consumer.Assign(request.Opening.Partition, request.From, feed, hasMore);
     }
 
-    private void Take(Assignment reading, RoutedRun run)
+    /// <summary>Counts each record once per cluster, even if several nodes fetch it or one node fetches it again for lagging shards.</summary>
+    internal void Count(PartitionFeed feed, IReadOnlyList<LogRecord> records)
     {
-        if (reading.IsOver)
-        {
-            run.Release();
-            return;
-        }
-
-        CrashPoint.Reached(CrashPoint.SourceRead);
-        take(new RunArrived(run, reading.Order.Stream));
+        var opening = feed.Request.Opening;
+        if (feed.Request.Stream != FetchStream.Front || feed.IsOver || !counts(opening.Partition)) return;
+        observer.Fetched(new FetchedRange(opening.Partition, opening.Incarnation, records[^1].Offset + 1, records.Count, records[^1].TimestampMs));
     }
+
+    internal void Reopen(TopicPartition partition) => lost(partition);
 
     // Resumes reading once the registry has returned the schema of the next record. An unavailable registry is reported.
-    private async Task AwaitSchemaAsync(Assignment reading, SchemaRequest schema, long next)
+    internal async Task AwaitSchemaAsync(PartitionFeed feed, SchemaRequest schema, long next)
     {
-        var partition = reading.Order.Opening.Partition;
+        var partition = feed.Request.Opening.Partition;
         lock (gate)
         {
             // The partition was reassigned in the meantime. The new assignment rereads these records, possibly on the same consumer.
-            if (assignments.GetValueOrDefault((partition, reading.Order.Stream)) != reading) return;
-            reading.IsOver = true;
-            _ = reading.Consumer.Unassign(partition);
+            if (assignments.GetValueOrDefault((partition, feed.Request.Stream)) != feed) return;
+            feed.IsOver = true;
+            _ = feed.Fetcher.Consumer.Unassign(partition);
         }
 
         for (var isTold = false; !stopping.IsCancellationRequested;)
@@ -189,51 +178,42 @@ internal sealed class SourceConsumers(
             await Task.Delay(RetryDelay, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        lock (gate) Resume(reading, next, reading.Role);
+        lock (gate) Resume(feed, next, feed.Fetcher.Role);
     }
 
     // Moves the partition between the consumers for fresh records and for backlogs.
-    private void Move(Assignment reading, long next, bool hasMore)
+    internal void Move(PartitionFeed feed, long next, bool hasMore)
     {
         lock (gate)
         {
-            if (reading.IsOver) return;
-            reading.IsOver = true;
-            Resume(reading, next, reading.Role == Role.Front ? Role.Backlog : Role.Front, hasMore);
+            if (feed.IsOver) return;
+            feed.IsOver = true;
+            Resume(feed, next, feed.Fetcher.Role == Role.Front ? Role.Backlog : Role.Front, hasMore);
         }
     }
 
     // Resumes reading, unless the assignment has been replaced or stopped in the meantime.
-    private void Resume(Assignment reading, long next, Role role, bool hasMore = false)
+    private void Resume(PartitionFeed feed, long next, Role role, bool hasMore = false)
     {
-        var (partition, stream) = (reading.Order.Opening.Partition, reading.Order.Stream);
-        if (assignments.GetValueOrDefault((partition, stream)) != reading) return;
-        Begin(reading.Order with { From = next }, reading.Lane, role, hasMore);
-        if (reading.IsPaused) Pause(new PauseSource(partition, stream, true));
-    }
-
-    /// <summary>The assignment of a partition to one consumer.</summary>
-    private sealed class Assignment(ReadSource order, DataConsumer consumer, int lane, Role role)
-    {
-        public ReadSource Order => order;
-        public DataConsumer Consumer => consumer;
-        public int Lane => lane;
-        public Role Role => role;
-        public bool IsPaused { get; set; }
-
-        /// <summary>Whether this assignment was superseded. Records that still arrive for it are dropped.</summary>
-        public bool IsOver { get; set; }
+        var (partition, stream) = (feed.Request.Opening.Partition, feed.Request.Stream);
+        if (assignments.GetValueOrDefault((partition, stream)) != feed) return;
+        Begin(feed.Request with { From = next }, feed.Fetcher.Lane, role, hasMore);
+        if (feed.IsPaused) Pause(new PauseSource(partition, stream, true));
     }
 
     /// <summary>A consumer together with the run builder that splits everything that it fetches.</summary>
-    private sealed class Fetcher : IRecordSink
+    internal sealed class Fetcher : IRecordSink
     {
-        public Fetcher(Func<long, ShardSettings> versions, Func<IRecordSink, DataConsumer> createConsumer)
+        public Fetcher(int lane, Role role, Func<long, ShardSettings> versions, Func<IRecordSink, DataConsumer> createConsumer)
         {
+            Lane = lane;
+            Role = role;
             Runs = new RunBuilder(versions);
             Consumer = createConsumer(this);
         }
 
+        public int Lane { get; }
+        public Role Role { get; }
         public RunBuilder Runs { get; }
         public DataConsumer Consumer { get; }
 

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Node.Hosting.Loop;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting.Consuming;
@@ -15,7 +16,7 @@ internal sealed class SourceHub : IAsyncDisposable
     private readonly Lock gate = new();
     private readonly FetchHub hub = new(FetchLimits.Default);
     private readonly List<NodeEffect> effects = [];
-    private readonly RunMailboxes targets;
+    private readonly Mailbox<object>[] mailboxes;
     private readonly TimeProvider time;
     private readonly ITimer timer;
     private readonly long created;
@@ -24,9 +25,9 @@ internal sealed class SourceHub : IAsyncDisposable
     private bool isStopped;
 
     /// <param name="createConsumers">Creates the consumers, given the method that takes their runs.</param>
-    public SourceHub(RunMailboxes targets, Func<Action<RunArrived>, SourceConsumers> createConsumers, TimeProvider time)
+    public SourceHub(ShardRouter router, Func<Action<RunFetched>, SourceConsumers> createConsumers, TimeProvider time)
     {
-        this.targets = targets;
+        mailboxes = [.. Enumerable.Range(0, router.ExecutorCount).Select(router.MailboxOf)];
         this.time = time;
         created = time.GetTimestamp();
         timer = time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -44,8 +45,8 @@ internal sealed class SourceHub : IAsyncDisposable
 
     public void Close(TopicPartition partition) => Handle(new PartitionClosed(partition));
 
-    /// <inheritdoc cref="ExecutorRequested"/>
-    public void Execute(int executor, NodeEffect request) => Handle(new ExecutorRequested(executor, request));
+    /// <inheritdoc cref="ReadersReported"/>
+    public void Report(int executor, IReadOnlyList<ReaderReport> reports) => Handle(new ReadersReported(executor, reports));
 
     public async ValueTask DisposeAsync()
     {
@@ -54,12 +55,30 @@ internal sealed class SourceHub : IAsyncDisposable
         await Consumers.DisposeAsync().ConfigureAwait(false);
     }
 
-    // Blocking the consumer's thread is the backpressure on Kafka.
-    private void Take(RunArrived arrived)
+    // Each topic has its own lane in a mailbox, so a backlog in one topic does not delay another.
+    private static int LaneOf(RoutedRun run) => run.Partition.Topic.GetHashCode(StringComparison.Ordinal);
+
+    // The consumer's thread waits while a mailbox is full. This bounds the memory when the executors are short of CPU time, and pauses no partition.
+    private void Take(RunFetched fetched)
     {
-        var topic = arrived.Run.Partition.Topic;
-        if (Handle(new RunFetched(arrived.Run, arrived.Stream))) targets.WaitForRoom(topic);
-        else arrived.Run.Release();
+        var lane = LaneOf(fetched.Run);
+        if (!Handle(fetched))
+        {
+            fetched.Run.Release();
+            return;
+        }
+
+        foreach (var mailbox in mailboxes) mailbox.WaitForRoom(lane);
+    }
+
+    // Every mailbox has the node's full byte limit, because the executors share the runs at the front of an unkeyed partition. Any other run may belong
+    // to one executor alone. It counts once per executor, so that such runs stay within the limit in all mailboxes together.
+    private void Post(DeliverRun delivery)
+    {
+        var run = delivery.Run;
+        var isShared = delivery.Stream == FetchStream.Front && run.Opening.Reader is null;
+        var bytes = isShared ? run.Weight : run.Weight * mailboxes.Length;
+        if (!mailboxes[delivery.Executor].Post(new RunArrived(run, delivery.Shards), bytes, LaneOf(run))) run.Release();
     }
 
     private void OnTimer()
@@ -106,7 +125,7 @@ internal sealed class SourceHub : IAsyncDisposable
     {
         switch (effect)
         {
-            case DeliverRun deliver: targets.Post(deliver.Executor, deliver.Arrived); break;
+            case DeliverRun delivery: Post(delivery); break;
             case ReadSource read: Consumers.Read(read); break;
             case PauseSource pause: Consumers.Pause(pause); break;
             case StopSource stop: Consumers.Stop(stop); break;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
@@ -262,7 +263,7 @@ internal sealed class NodeLoop
             // A message to a shard of any executor of this node bypasses the cluster.
             case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); break;
             case SendMessage send: cluster.Send(send.Message); break;
-            case ReadSource or PauseSource or StopSource: sources!.Execute(number, effect); break;
+            case ReportReaders report: sources!.Report(number, report.Reports); break;
             case AbandonShard abandon:
                 router.ShardStopped(abandon.Shard);
                 Dispatch();

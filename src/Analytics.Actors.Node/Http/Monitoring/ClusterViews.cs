@@ -91,7 +91,7 @@ internal static class ClusterViews
                 ["outbox"] = shard?.Outputs.Outbox.Count,
                 ["outbox_bytes"] = shard?.Outputs.Outbox.Bytes,
                 ["running_calls"] = shard?.Calls.RunningCount,
-                ["full"] = shard is null ? null : shard.IsFull || shard.HasWaitingRuns,
+                ["full"] = shard is null ? null : shard.IsFull || core.HasWaitingRuns(id),
                 ["missing_records"] = shard?.MissingRecords,
                 ["repeated_parts"] = shard?.DuplicateEvents,
                 ["late_answers"] = shard?.Batches.LateOutcomes,

@@ -98,7 +98,7 @@ internal sealed class CoreDriver : IAsyncDisposable
 
         var next = records[^1].Offset + 1;
         reader.Read(opening, records[0].Offset, records, next, next, runs);
-        foreach (var run in runs) Core.Handle(new RunArrived(run, FetchStream.Front), nowMs, effects);
+        foreach (var run in runs) Core.Handle(new RunArrived(run), nowMs, effects);
         runs.Clear();
         if (++unsettled == SettleAfter) Settle(nowMs);
     }

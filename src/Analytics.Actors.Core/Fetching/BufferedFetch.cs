@@ -1,11 +1,11 @@
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 
-namespace Analytics.Actors.Core.Nodes;
+namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>One sequential fetch of a partition. It buffers the runs that readers under backpressure need, and pauses when the buffer is full.</summary>
 /// <remarks>Invariant: the buffered runs are consecutive and end at <see cref="Next"/>.</remarks>
-internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, List<RunReader> readers, FetchLimits limits)
+internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, List<FetchReader> readers, FetchLimits limits)
 {
     private readonly Queue<RoutedRun> buffer = new();
     private readonly FetchDelay delay = new(limits);
@@ -37,11 +37,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
-    public void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
+    public void Receive(RoutedRun run, List<NodeEffect> effects)
     {
         // A run further ahead was usually fetched before the last seek. It must not move the fetch, or the readers would lag again.
         var isNext = run.From <= Next && Next < run.To;
-        Offer(run, nowMs, effects);
+        Offer(run, effects);
         if (isNext) (Next, idleSinceMs) = (run.To, null);
         else if (IsStarted) skippedTo = Math.Max(skippedTo, run.To);
         if (isNext && (buffer.Count > 0 || IsNeeded(run)))
@@ -55,18 +55,16 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         }
     }
 
-    /// <summary>Offers the buffered runs to the readers again. Returns true if a reader took one.</summary>
-    public bool Drain(long nowMs, List<NodeEffect> effects)
+    /// <summary>Offers the buffered runs to the readers again.</summary>
+    public void Drain(List<NodeEffect> effects)
     {
-        if (buffer.Count == 0) return false;
-        var hasTaken = false;
+        if (buffer.Count == 0) return;
         if (IsAnyReadyForBuffer())
         {
-            foreach (var run in buffer) hasTaken |= Offer(run, nowMs, effects);
+            foreach (var run in buffer) Offer(run, effects);
         }
 
         while (buffer.TryPeek(out var first) && !IsNeeded(first)) Drop();
-        return hasTaken;
     }
 
     /// <summary>Leaves the slowest readers behind if they have kept the buffer full for too long.</summary>
@@ -79,7 +77,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         while (bufferBytes > limits.BufferBytes / 2) Drop();
         foreach (var reader in readers)
         {
-            if (reader.PositionIn(opening) is { } position && position >= from && position < Start) reader.Pace.LeftBehind(nowMs);
+            if (reader.Position >= from && reader.Position < Start) reader.Pace.LeftBehind(nowMs);
         }
 
         delay.Reset();
@@ -112,17 +110,29 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         (Next, isOrdered, isPaused, isRepositioned, idleSinceMs) = (-1, false, false, false, null);
     }
 
-    private bool Offer(RoutedRun run, long nowMs, List<NodeEffect> effects)
+    private void Offer(RoutedRun run, List<NodeEffect> effects)
     {
-        var hasTaken = false;
+        var firstDelivery = effects.Count;
         foreach (var reader in readers)
         {
-            if (!Needs(reader, run) || !reader.IsReady(opening) || !reader.Receive(run, nowMs, effects)) continue;
-            if (!Needs(reader, run)) reader.Pace.Took(run, nowMs);
-            hasTaken = true;
+            if (!reader.IsReady || !reader.Needs(run)) continue;
+            reader.Position = run.To;
+            DeliveryTo(reader.Executor, run, effects, firstDelivery).Shards.Add(reader.Shard);
+        }
+    }
+
+    // The shards of one executor share one delivery of a run.
+    private DeliverRun DeliveryTo(int executor, RoutedRun run, List<NodeEffect> effects, int firstDelivery)
+    {
+        for (var index = firstDelivery; index < effects.Count; index++)
+        {
+            if (effects[index] is DeliverRun earlier && earlier.Executor == executor) return earlier;
         }
 
-        return hasTaken;
+        run.Retain();
+        var delivery = new DeliverRun(executor, run, stream, new List<ShardId>(readers.Count));
+        effects.Add(delivery);
+        return delivery;
     }
 
     // The buffer can hold thousands of small runs.
@@ -130,20 +140,17 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     {
         foreach (var reader in readers)
         {
-            if (reader.PositionIn(opening) is { } position && position >= Start && position < Next && reader.IsReady(opening)) return true;
+            if (reader.IsReady && reader.Position >= Start && reader.Position < Next) return true;
         }
 
         return false;
     }
 
-    private bool Needs(RunReader reader, RoutedRun run) =>
-        reader.PositionIn(opening) is { } position && position >= run.From && position < run.To;
-
     private bool IsNeeded(RoutedRun run)
     {
         foreach (var reader in readers)
         {
-            if (Needs(reader, run)) return true;
+            if (reader.Needs(run)) return true;
         }
 
         return false;
@@ -154,7 +161,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         var endMs = long.MaxValue;
         foreach (var reader in readers)
         {
-            if (Needs(reader, buffer.Peek())) endMs = Math.Min(endMs, reader.Pace.PatienceEndMs(nowMs));
+            if (reader.Needs(buffer.Peek())) endMs = Math.Min(endMs, reader.Pace.PatienceEndMs(nowMs));
         }
 
         return endMs == long.MaxValue ? long.MinValue : endMs;

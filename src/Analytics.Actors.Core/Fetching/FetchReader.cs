@@ -1,26 +1,21 @@
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 
-namespace Analytics.Actors.Core.Nodes;
+namespace Analytics.Actors.Core.Fetching;
 
-/// <summary>A reader of a <see cref="SharedFetch"/>: a shard, or one fetch stream of an executor.</summary>
-internal abstract class RunReader(ReaderPace pace)
+/// <summary>What the hub knows about one shard in one partition. A moving shard can briefly have a reader on two executors.</summary>
+internal sealed class FetchReader(int executor, ShardId shard, ReaderPace pace)
 {
+    public int Executor => executor;
+    public ShardId Shard => shard;
     public ReaderPace Pace => pace;
 
-    /// <summary>False if the reader is known to lag, so the front fetch never goes back for it.</summary>
-    public virtual bool MayRewindFront => true;
+    /// <summary>The next offset to deliver. The shard may not have taken all earlier deliveries yet.</summary>
+    public required long Position { get; set; }
 
-    /// <summary>Returns the offset that the reader needs next, also under backpressure. Null if the reader cannot read this opening at all.</summary>
-    public abstract long? PositionIn(SourceOpening opening);
+    /// <summary>False while delivered runs wait at the shard.</summary>
+    public bool IsReady { get; set; } = true;
 
-    /// <summary>Returns true if the reader wants its next run now.</summary>
-    public abstract bool IsReady(SourceOpening opening);
-
-    /// <summary>
-    /// Offers a run that contains the reader's position. Returns false if the reader takes none of it. A reader that keeps the run must retain it.
-    /// </summary>
-    public abstract bool Receive(RoutedRun run, long nowMs, List<NodeEffect> effects);
+    public bool Needs(RoutedRun run) => Position >= run.From && Position < run.To;
 }
 
 /// <summary>Tracks whether a reader is worth waiting for. It covers all partitions, because a reader that is busy with one cannot read another.</summary>
@@ -28,15 +23,10 @@ internal sealed class ReaderPace(FetchLimits limits)
 {
     private const int PenaltyFactorMax = 64;
 
-    private long bytes;
     private long? progressMs, leftMs;
     private long penaltyMs;
 
-    public void Took(RoutedRun run, long nowMs)
-    {
-        bytes += run.Weight;
-        if (bytes >= limits.ProgressBytes) (bytes, progressMs) = (0, nowMs);
-    }
+    public void Progressed(long nowMs) => progressMs = nowMs;
 
     /// <summary>Returns the time until which the reader's recent progress justifies waiting for it.</summary>
     public long PatienceEndMs(long nowMs) => progressMs <= nowMs ? progressMs.Value + limits.WaitMs : long.MinValue;

@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Core.Nodes;
+namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>
 /// Decides when a fetch stops waiting for the readers that keep its buffer full. Time in which the fetch waits adds to the delay, and other time
@@ -35,7 +35,7 @@ internal sealed class FetchDelay(FetchLimits limits)
         var periodMs = TrendFactor * limits.WaitMs;
         if (sample is null || Math.Abs(nowMs - sample.Value.Ms) >= 2 * periodMs) sample = (nowMs, lag);
         var (sampledMs, sampledLag) = sample.Value;
-        if (untilMs <= nowMs || Math.Max(lag, sampledLag) <= limits.BacklogOffsets) return false;
+        if (untilMs <= nowMs || !limits.IsBacklog(Math.Max(lag, sampledLag))) return false;
         if (nowMs - sampledMs >= periodMs)
         {
             if (lag > sampledLag) return false;

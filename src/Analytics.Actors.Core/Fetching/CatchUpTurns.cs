@@ -1,12 +1,10 @@
-using Analytics.Actors.Core.Sources;
-
-namespace Analytics.Actors.Core.Nodes;
+namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>
 /// Positions the catch-up fetch of a partition. Lagging readers form groups that are worth one fetch (<see cref="FetchLimits.AreGrouped"/>). The fetch
 /// starts at a group's lowest position, and the others join when it reaches theirs. Several groups take turns.
 /// </summary>
-internal sealed class CatchUpTurns(SourceOpening opening, BufferedFetch fetch, List<RunReader> readers, FetchLimits limits)
+internal sealed class CatchUpTurns(BufferedFetch fetch, List<FetchReader> readers, FetchLimits limits)
 {
     private readonly List<(bool IsSlow, long Position)> waiting = [];
     private long turnBeganMs;
@@ -27,10 +25,10 @@ internal sealed class CatchUpTurns(SourceOpening opening, BufferedFetch fetch, L
         var isInUse = false;
         foreach (var reader in readers)
         {
-            if (reader.PositionIn(opening) is not { } position || position >= frontStart) continue;
+            if (reader.Position >= frontStart) continue;
             HasLaggards = true;
-            isInUse |= IsServed(position);
-            if (reader.IsReady(opening)) waiting.Add((reader.Pace.IsSlow(nowMs), position));
+            isInUse |= IsServed(reader.Position);
+            if (reader.IsReady) waiting.Add((reader.Pace.IsSlow(nowMs), reader.Position));
         }
 
         if (waiting.Count == 0) return false;

@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Core.Nodes;
+namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>The sizes and times that govern shared fetches. Only the simulator and tests change them.</summary>
 internal sealed record FetchLimits
@@ -26,8 +26,11 @@ internal sealed record FetchLimits
     /// <summary>The share of a shard's free capacity by which a turn may exceed the limit of its topic. Without it, a turn would be one record.</summary>
     public double TurnShare { get; init; } = 0.05;
 
+    /// <summary>True if this many unread offsets are a backlog.</summary>
+    public bool IsBacklog(long unreadOffsets) => unreadOffsets > BacklogOffsets;
+
     /// <summary>True if the reader at <paramref name="high"/> has so far to go to the end that it should wait for the one at <paramref name="low"/>.</summary>
-    public bool ShareBacklog(long low, long high, long end) => end - high > BacklogOffsets && high - low <= WaitFactor * (end - high);
+    public bool ShareBacklog(long low, long high, long end) => IsBacklog(end - high) && high - low <= WaitFactor * (end - high);
 
     /// <summary>True if readers at these positions should use one fetch.</summary>
     public bool AreGrouped(long low, long high, long end) => high - low <= NearOffsets || ShareBacklog(low, high, end);
