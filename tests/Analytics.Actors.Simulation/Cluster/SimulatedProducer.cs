@@ -91,7 +91,9 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
                 : cluster.Network.Take(partition.Name, (process.Name, number), batch.First, batch.Messages);
             if (isLeft) return;
             var isHeard = link.From && !World.Chance(faults.SendAnswerLost);
-            World.After(isHeard ? World.Between(1, 5) : World.Between(50, 500), () => OnResponse(partition, batch, isHeard ? answer : BatchResponse.Failed));
+            // Only faults reorder responses. Each reordering makes the sender repeat its unacknowledged entries, so a long outbox would hardly drain.
+            var responseMs = World.Between(1, cluster.Faults == Faults.None ? 1 : 5);
+            World.After(isHeard ? responseMs : World.Between(50, 500), () => OnResponse(partition, batch, isHeard ? answer : BatchResponse.Failed));
         });
     }
 
