@@ -55,8 +55,8 @@ public class MelbourneTests
     {
         var windows = await node.AskAsync(core => core.Running.SelectMany(shard => shard.Stations.Values).ToDictionary(
             station => station.Id,
-            station => (SendTime: Read<string>(station.Windows[Realtime], "sendTime"),
-                Power: Read<double>(station.Windows[Realtime], "outputPowerPerStationAvg"))));
+            station => (SendTime: Read<string>(station.Windows.All[Realtime], "sendTime"),
+                Power: Read<double>(station.Windows.All[Realtime], "outputPowerPerStationAvg"))));
         windows.Keys.ShouldBe(MelbourneOracle.Stations.Select(id => "mel-" + id), ignoreOrder: true);
         foreach (var id in MelbourneOracle.Stations)
         {
@@ -260,9 +260,9 @@ public class MelbourneTests
                 {
                     (var running, owed, var due) = await Node.AskAsync(core => (
                         core.Running.Sum(shard => shard.Calls.RunningCount + shard.Outputs.Outbox.Count),
-                        core.Running.Sum(shard => shard.Stations.Values.Sum(station => station.TriggerCount)
+                        core.Running.Sum(shard => shard.Stations.Values.Sum(station => station.Calls.Count)
                             + shard.Batches.Batches.Values.Count(batch => batch.IsOpen)),
-                        core.Running.SelectMany(shard => shard.Stations.Values).Where(station => station.TriggerCount > 0).Max(station => station.NextDueMs)));
+                        core.Running.SelectMany(shard => shard.Stations.Values).Where(station => station.Calls.Count > 0).Max(station => station.NextDueMs)));
                     if (running == 0 && due is { } time) clock.MoveTo(DateTimeOffset.FromUnixTimeMilliseconds(time));
                     return running == 0 && owed == 0 && Reader.Count >= uploads.Values.Sum();
                 },

@@ -4,7 +4,7 @@ using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Core.Handlers;
 
-/// <summary>Runs the pending calls of one batch handler in one shard, with the retry, timeout and crash rules of a station's calls.</summary>
+/// <summary>Runs the pending calls of one batch handler in one shard, under the <see cref="AttemptPolicy"/>.</summary>
 /// <remarks>Invariant: the calls never overlap, and they end in the order in which they were queued. A timed-out call blocks the queue until its code
 /// returns.</remarks>
 internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister register, HandlerRows rows, HandlerOutcomes outcomes) : ICallOwner
@@ -44,33 +44,26 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
         while (NextDueMs <= nowMs)
         {
             var call = calls.Peek();
-            var (trigger, crashesMax) = (call.Trigger, StationCalls.CrashesBeforeIsolation(handler));
-            if (trigger.Crashes > crashesMax)
+            if (AttemptPolicy.CrashFailureOf(handler, call.Trigger) is { } reason)
             {
-                Finish(new CallOutcome(CallOutcomeKind.Error, default, $"the process terminated {trigger.Crashes} times during this call"), nowMs);
+                Finish(new CallOutcome(CallOutcomeKind.Error, default, reason), nowMs);
             }
-            else if (trigger.Crashes == crashesMax && !register.MayRunIsolated(trigger))
+            else if (!AttemptPolicy.TryAwaitIsolation(register, handler, call.Trigger))
             {
-                register.AwaitIsolation(trigger);
-            }
-            else
-            {
-                trigger.Attempts++;
                 isRunning = true;
                 rows.Change(call);
-                register.Begin(handler, trigger, call.ToInput());
+                AttemptPolicy.Begin(register, handler, call.Trigger, call.ToInput(), nowMs);
             }
         }
     }
 
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
-        (isRunning, isStuck) = (false, !releases);
-        if (outcome.Kind == CallOutcomeKind.Error && trigger.Attempts <= handler.Retries)
+        isRunning = false;
+        isStuck = !releases;
+        if (AttemptPolicy.TryScheduleRetry(handler, trigger, outcome, nowMs))
         {
             outcomes.Retry(calls.Peek(), outcome);
-            trigger.Failures++;
-            trigger.RetryDueMs = nowMs + StationCalls.RetryDelayMs(handler, trigger);
             rows.Change(calls.Peek());
         }
         else
@@ -95,8 +88,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     /// <summary>Limits the retry delay to its own duration from the current time, in case the clock was set back.</summary>
     public void LimitTimers(long nowMs)
     {
-        if (calls.TryPeek(out var next) && next.Trigger is { RetryDueMs: > 0 } trigger)
-            trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + StationCalls.RetryDelayMs(handler, trigger));
+        if (calls.TryPeek(out var next)) AttemptPolicy.LimitRetryDelay(handler, next.Trigger, nowMs);
     }
 
     /// <summary>Interrupts the running call for a graceful stop. An interrupted call does not count as an attempt.</summary>
@@ -104,7 +96,7 @@ internal sealed class HandlerQueue(ModuleConfiguration module, CallRegister regi
     {
         if (!isRunning) return;
         isRunning = false;
-        calls.Peek().Trigger.Attempts--;
+        AttemptPolicy.Interrupt(calls.Peek().Trigger);
         rows.Change(calls.Peek());
     }
 

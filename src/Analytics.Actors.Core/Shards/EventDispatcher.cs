@@ -194,7 +194,7 @@ internal sealed class EventDispatcher(
     private void ApplyToStation(AppliedTopic applied, Station station, in StationEvent arrived, DedupOffsets.DedupOffset mark, long nowMs)
     {
         Note(applied, station.Id, arrived, mark);
-        if (!station.IsCounted)
+        if (!station.Entry.IsCounted)
         {
             stations.Include(station);
             var doubts = new WindowWarnings { IdOfKey = Convert.ToByte(arrived.IsOfKey), IdAsFraction = Convert.ToByte(StationIds.MayBeNumber(station.Id)) };
@@ -209,7 +209,7 @@ internal sealed class EventDispatcher(
     private void ApplyGlobal(TopicConfiguration topic, in StationEvent arrival, long nowMs)
     {
         var window = globals.Of(topic);
-        var change = window.ApplyOrReject(arrival.Items.Span, arrival.TimestampMs, nowMs);
+        var change = window.Receive(new WindowEvent(arrival.Items.Span, arrival.TimestampMs) { IsWarm = arrival.IsWarm }, nowMs);
         // Every shard receives a global record. Only shard 0 reports its warnings and dead letters.
         var isFirst = outputs.Shard.Value == 0;
         if (window.Context.Times.HasWarnings && window.Context.Times.TakeWarnings() is var notices && isFirst)
@@ -228,7 +228,7 @@ internal sealed class EventDispatcher(
         globals.Touch(topic.Name);
         outputs.Raise(new GlobalCached(outputs.Shard, topic.Name));
         if (stations.Count > 0) outputs.Raise(new GlobalApplied(outputs.Shard, topic.Name, (int)stations.Count));
-        stations.GlobalChanged(topic, topic.Triggers && !arrival.IsWarm, arrival.TimestampMs, nowMs);
+        stations.GlobalChanged(topic, topic.Triggers && change.Triggers, arrival.TimestampMs, nowMs);
     }
 
     // Applies a tombstone, which deletes the topic's data for its key. Tombstones are deduplicated like other events, so a duplicate cannot delete
@@ -261,7 +261,7 @@ internal sealed class EventDispatcher(
     {
         var form = record.Global ? RejectedForm.Record : RejectedForm.Item;
         for (var item = 0; item < arrived.Items.Length; item++) outputs.Reject(LetterOf(part, arrived, item, form, reason, arrived.Items.Span[item], nowMs));
-        if (!record.Global) Station.ReportNoResult(outcomes, IdOf(part), arrived, reason.ToString(), nowMs);
+        if (!record.Global) CallOutcomes.ReportNoResult(outcomes, IdOf(part), arrived, reason.ToString(), nowMs);
     }
 
     // The dead letter of a derived declaration names the declaration instead of its source.

@@ -46,22 +46,22 @@ internal sealed class ResidentStations(int most, long passivateAfterMs)
     public void Add(Station station, long nowMs)
     {
         stations.Add(station);
-        station.LastUsedMs = nowMs;
+        station.Entry.LastUsedMs = nowMs;
         PlaceLast(station, nowMs);
     }
 
     /// <summary>Marks a station as recently used.</summary>
     public void Use(Station station, long nowMs)
     {
-        station.LastUsedMs = nowMs;
-        if (stations.Count < most && nowMs - station.PlacedMs <= passivateAfterMs / MovesPerTimeout) return;
+        station.Entry.LastUsedMs = nowMs;
+        if (stations.Count < most && nowMs - station.Entry.PlacedMs <= passivateAfterMs / MovesPerTimeout) return;
         if (station != last)
         {
             Unlink(station);
             PlaceLast(station, nowMs);
         }
 
-        station.PlacedMs = nowMs;
+        station.Entry.PlacedMs = nowMs;
     }
 
     public void Remove(Station station)
@@ -111,12 +111,12 @@ internal sealed class ResidentStations(int most, long passivateAfterMs)
     public int Passivate(long idleSinceMs, long committed, Action<Station>? removed = null)
     {
         var gone = 0;
-        for (var next = first; next is not null && (stations.Count > most || next.PlacedMs < idleSinceMs);)
+        for (var next = first; next is not null && (stations.Count > most || next.Entry.PlacedMs < idleSinceMs);)
         {
             var station = next;
-            next = station.UsedAfter;
-            if (stations.Count <= most && station.LastUsedMs >= idleSinceMs) continue;
-            if (station.SavedIn > committed || !station.CanPassivate || pins.ContainsKey(station.Id)) continue;
+            next = station.Entry.UsedAfter;
+            if (stations.Count <= most && station.Entry.LastUsedMs >= idleSinceMs) continue;
+            if (station.Entry.SavedIn > committed || !station.CanPassivate || pins.ContainsKey(station.Id)) continue;
             Remove(station);
             removed?.Invoke(station);
             gone++;
@@ -127,17 +127,19 @@ internal sealed class ResidentStations(int most, long passivateAfterMs)
 
     private void PlaceLast(Station station, long nowMs)
     {
-        (station.UsedBefore, station.UsedAfter, station.PlacedMs) = (last, null, nowMs);
+        station.Entry.UsedBefore = last;
+        station.Entry.UsedAfter = null;
+        station.Entry.PlacedMs = nowMs;
         if (last is null) first = station;
-        else last.UsedAfter = station;
+        else last.Entry.UsedAfter = station;
         last = station;
     }
 
     private void Unlink(Station station)
     {
-        if (station.UsedBefore is { } earlier) earlier.UsedAfter = station.UsedAfter;
-        else first = station.UsedAfter;
-        if (station.UsedAfter is { } later) later.UsedBefore = station.UsedBefore;
-        else last = station.UsedBefore;
+        if (station.Entry.UsedBefore is { } earlier) earlier.Entry.UsedAfter = station.Entry.UsedAfter;
+        else first = station.Entry.UsedAfter;
+        if (station.Entry.UsedAfter is { } later) later.Entry.UsedBefore = station.Entry.UsedBefore;
+        else last = station.Entry.UsedBefore;
     }
 }

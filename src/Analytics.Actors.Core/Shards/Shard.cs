@@ -69,9 +69,9 @@ internal sealed class Shard
         var windowContexts = new WindowContexts(pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
         cursor = windowContexts.Cursor;
         globals = new GlobalWindows(windowContexts);
-        var stationContext = new StationContext(pipeline, Outputs, outcomes, Calls, windowContexts, globals, progress);
+        var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, progress);
         stations = new ShardStations(settings, Outputs, Calls, windowContexts, stationContext, recovered.CheckpointNumber, nowMs);
-        Commands = new StationCommandQueue(stations, Calls, Outputs);
+        Commands = new StationCommandQueue(stations, Outputs);
 
         parts = new EventDispatcher(settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, repeats, logs, cursor);
         receiver = new MessageReceiver(Id, DedupOffsets, repeats.BatchLog);

@@ -53,7 +53,6 @@ internal sealed class ShardStations
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
         expiry = new ExpiryScan(settings.Pipeline, nowMs);
         stationContext.Derived.StationAppears = Include;
-        stationContext.Derived.Messages = new DeviceMessages(settings, outputs);
     }
 
     public ResidentStations Residents { get; }
@@ -73,21 +72,21 @@ internal sealed class ShardStations
     public void Track(Station station)
     {
         // The rows of a device outlive those of its station. The count must change in the checkpoint that deletes the station's rows.
-        if (stationContext.HasDevices && station is { IsCounted: true, IsDeviceOnly: true }) Forget(station, []);
-        if (!station.IsListed && station.IsDirty)
+        if (stationContext.HasDevices && station is { Entry.IsCounted: true, IsDeviceOnly: true }) Forget(station, []);
+        if (!station.Entry.IsListed && station.IsDirty)
         {
-            station.IsListed = true;
+            station.Entry.IsListed = true;
             changed.Add(station);
         }
 
-        if (station.NextDueMs is { } due) timers.Set(station.WakeTimer ??= timers.Of(station.Id), due);
-        else if (station.WakeTimer is { } timer) timer.DueMs = null;
+        if (station.NextDueMs is { } due) timers.Set(station.Entry.WakeTimer ??= timers.Of(station.Id), due);
+        else if (station.Entry.WakeTimer is { } timer) timer.DueMs = null;
     }
 
     /// <summary>The first is known of the station: it exists.</summary>
     public void Include(Station station)
     {
-        station.IsCounted = true;
+        station.Entry.IsCounted = true;
         Count++;
         outputs.Raise(new StationAppeared(outputs.Shard, station.Id));
     }
@@ -97,8 +96,8 @@ internal sealed class ShardStations
     public void Forget(Station station, IReadOnlyList<string> keys)
     {
         foreach (var key in keys) emptied.Add(new EntityState(EntityKind.Window, key, null));
-        if (station.IsCounted) Count--;
-        station.IsCounted = false;
+        if (station.Entry.IsCounted) Count--;
+        station.Entry.IsCounted = false;
     }
 
     public void ClockSetBack(long byMs, long nowMs)
@@ -108,7 +107,8 @@ internal sealed class ShardStations
         timers.MoveBack(byMs);
         foreach (var station in Residents.Stations.Values)
         {
-            (station.LastUsedMs, station.PlacedMs) = (station.LastUsedMs - byMs, station.PlacedMs - byMs);
+            station.Entry.LastUsedMs -= byMs;
+            station.Entry.PlacedMs -= byMs;
             station.ClockSetBack(nowMs);
             Track(station);
         }
@@ -166,12 +166,13 @@ internal sealed class ShardStations
         {
             if (!Residents.EndLoad(id)) continue;
             scan.Loaded(id);
-            var station = new Station(id, stationContext) { WakeTimer = timers.Find(id) };
+            var station = new Station(id, stationContext);
+            station.Entry.WakeTimer = timers.Find(id);
             Residents.Add(station, nowMs);
             if (byStation.Contains(id))
             {
                 StationRows.Load(station, byStation[id]);
-                station.IsCounted = !station.IsDeviceOnly;
+                station.Entry.IsCounted = !station.IsDeviceOnly;
                 station.Resume(nowMs);
             }
 
@@ -217,7 +218,7 @@ internal sealed class ShardStations
     {
         foreach (var station in Residents.Stations.Values)
         {
-            if (!triggers && station.TriggerCount == 0) continue;
+            if (!triggers && station.Calls.Count == 0) continue;
             station.GlobalChanged(topic, triggers, recordMs, nowMs);
             Track(station);
         }
@@ -228,7 +229,7 @@ internal sealed class ShardStations
     {
         foreach (var station in Residents.Stations.Values)
         {
-            if (station.TriggerCount == 0) continue;
+            if (station.Calls.Count == 0) continue;
             station.CoreIsDirty = true;
             Track(station);
         }
@@ -239,8 +240,8 @@ internal sealed class ShardStations
     {
         foreach (var station in Residents.Stations.Values)
         {
-            if (station.TriggerCount == 0) continue;
-            station.Interrupt();
+            if (station.Calls.Count == 0) continue;
+            station.Calls.Interrupt(station);
             Track(station);
         }
 
@@ -257,7 +258,7 @@ internal sealed class ShardStations
             station.Expire(nowMs);
             Track(station);
             // One that comes back is read from its rows: they have to be gone before it is.
-            if (!station.IsEmpty || station.IsDirty || station.SavedIn > committed)
+            if (!station.IsEmpty || station.IsDirty || station.Entry.SavedIn > committed)
             {
                 index++;
                 continue;
@@ -276,10 +277,11 @@ internal sealed class ShardStations
     {
         entities.AddRange(emptied);
         emptied.Clear();
-        changed.RemoveAll(station => !station.IsListed);
+        changed.RemoveAll(station => !station.Entry.IsListed);
         foreach (var station in changed)
         {
-            (station.SavedIn, station.IsListed) = (checkpoint, false);
+            station.Entry.SavedIn = checkpoint;
+            station.Entry.IsListed = false;
             if (settings.HasStore) StationRows.SaveChanged(station, entities);
             else StationRows.SkipChanged(station, entities);
         }
@@ -302,9 +304,9 @@ internal sealed class ShardStations
     // The station has left memory with nothing to keep.
     private void Delete(Station station)
     {
-        if (station.WakeTimer is { } timer) timer.DueMs = null;
-        station.IsListed = false;
-        if (station.IsCounted) Count--;
+        if (station.Entry.WakeTimer is { } timer) timer.DueMs = null;
+        station.Entry.IsListed = false;
+        if (station.Entry.IsCounted) Count--;
         StationRows.Delete(station, emptied);
     }
 
@@ -313,7 +315,7 @@ internal sealed class ShardStations
         if (keepsAll || !scan.IsDone) return;
         var count = Residents.Passivate(idleSinceMs, committed, station =>
         {
-            if (station is { IsEmpty: true, IsCounted: true }) Delete(station);
+            if (station is { IsEmpty: true, Entry.IsCounted: true }) Delete(station);
         });
         if (count > 0) outputs.Raise(new StationsPassivated(outputs.Shard, count));
     }

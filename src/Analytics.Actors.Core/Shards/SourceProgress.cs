@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
 
@@ -48,7 +48,7 @@ internal sealed class SourceProgress(ShardSettings settings, ShardId shard, Part
         foreach (var source in SourcesOf(topic))
         {
             if (ReadUntilMs(source, nowMs) is not { } readMs || readMs < sources[source].GraceEndMs) return long.MinValue;
-            clockMs = Math.Min(clockMs, readMs + SpanWindow.IdleMs);
+            clockMs = Math.Min(clockMs, readMs + WindowTimer.IdleDelayMs);
         }
 
         return clockMs;

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Shards;
 /// Tracks operator commands for one shard's stations. The operator receives a confirmation only after the checkpoint with the command's effect has
 /// committed. A command for a passivated station waits until the station is loaded.
 /// </summary>
-internal sealed class StationCommandQueue(ShardStations stations, CallRegister calls, ShardOutputs outputs)
+internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs outputs)
 {
     private readonly Dictionary<string, List<StationRequest>> waiting = new(StringComparer.Ordinal);
     private readonly List<(StationRequest Order, long? Checkpoint)> executed = [];
@@ -111,15 +111,14 @@ internal sealed class StationCommandQueue(ShardStations stations, CallRegister c
     private void Execute(Station station, StationRequest order, long nowMs)
     {
         found.Remove(order.Number, out var keys);
-        if (!station.IsCounted && !(order.Order == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
+        if (!station.Entry.IsCounted && !(order.Order == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
         {
             ended.Add(new StationCommandEnded(order.Number, StationCommandOutcome.UnknownStation));
             return;
         }
 
         stations.Residents.Use(station, nowMs);
-        if (order.Order == StationCommand.Resume) station.Unpause();
-        else foreach (var trigger in station.Cancel(order.Order, nowMs)) calls.GiveUp(station, trigger);
+        station.Execute(order.Order, nowMs);
         if (order.Order == StationCommand.Forget) stations.Forget(station, keys ?? []);
         stations.Track(station);
         executed.Add((order, null));

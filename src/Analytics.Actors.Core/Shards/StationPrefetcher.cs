@@ -16,6 +16,9 @@ internal sealed class StationPrefetcher(StationTable table)
     /// <summary>The number of records whose stations are prefetched together.</summary>
     public const int GroupSize = 32;
 
+    /// <summary>The number of bytes of a station object that are prefetched.</summary>
+    public const int StationBytes = 4 * 64;
+
     private readonly Expected[] expected = new Expected[GroupSize];
 
     /// <summary>Prefetches what the next group of records will probably need.</summary>
@@ -37,14 +40,14 @@ internal sealed class StationPrefetcher(StationTable table)
         {
             if (table.Guess(record.Hash) is not { } station) continue;
             record.Station = station;
-            Station.Prefetch(station);
+            Prefetch.Object(station, StationBytes);
         }
 
-        foreach (ref readonly var record in coming) record.Station?.PrefetchWindows();
+        foreach (ref readonly var record in coming) record.Station?.Windows.All.Prefetch();
         if (topic is null) return;
         foreach (ref var record in coming)
         {
-            if (record.Station?.FindWindow(topic) is not { } window) continue;
+            if (record.Station?.Windows.Find(topic) is not { } window) continue;
             record.Window = window;
             TopicWindow.Prefetch(window);
         }
@@ -55,7 +58,7 @@ internal sealed class StationPrefetcher(StationTable table)
     /// <summary>The station that the record's key names, if it is known to exist; null where that has to be looked for.</summary>
     /// <param name="index">The record's place in the run, which has been approached.</param>
     public Station? Find(in LogRecord record, int index) =>
-        expected[index % GroupSize].Station is { } station && record.Key is { } key && station.HasId(key.Span) && station.IsCounted ? station : null;
+        expected[index % GroupSize].Station is { } station && record.Key is { } key && station.HasId(key.Span) && station.Entry.IsCounted ? station : null;
 
     public void Clear() => Array.Clear(expected);
 

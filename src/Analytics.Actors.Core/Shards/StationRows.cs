@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Samples;
+using Analytics.Actors.Core.Windows.Devices;
 
 namespace Analytics.Actors.Core.Shards;
 
@@ -35,27 +35,27 @@ internal static class StationRows
     /// <summary>Adds the rows of a station that have changed.</summary>
     internal static void SaveChanged(Station station, List<EntityState> entities)
     {
-        foreach (var window in station.Windows.All)
+        foreach (var window in station.Windows.All.All)
         {
             if (!window.IsDirty) continue;
-            if (window is not SampleWindow sampled)
-            {
-                entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, window.Topic.Name), window.IsEmpty ? null : window.Save()));
-                continue;
-            }
-
-            foreach (var (number, state) in sampled.TakeChangedRows())
+            foreach (var (number, state) in window.TakeChangedRows())
                 entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, RowName(window.Topic.Name, number)), state));
+        }
+
+        foreach (var window in (station.Device?.All ?? default).All)
+        {
+            if (!window.IsDirty) continue;
+            entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, window.Topic.Name), window.IsEmpty ? null : window.Save()));
         }
 
         ModuleStateRows.SaveChanged(station, entities);
         ForecastRows.SaveChanged(station, entities);
         if (station.CoreIsDirty || !station.WakeIsSaved)
         {
-            station.SavedWakeMs = station.NextDueMs;
+            station.Entry.SavedWakeMs = station.NextDueMs;
             var state = StationStateWriter.Save(station);
-            if (state.Length > 0 || station.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
-            station.WasSaved = state.Length > 0;
+            if (state.Length > 0 || station.Entry.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
+            station.Entry.WasSaved = state.Length > 0;
         }
 
         station.Saved();
@@ -66,16 +66,16 @@ internal static class StationRows
     {
         ModuleStateRows.SaveChanged(station, entities);
         ForecastRows.SaveChanged(station, entities);
-        station.SavedWakeMs = station.NextDueMs;
+        station.Entry.SavedWakeMs = station.NextDueMs;
         station.Saved();
     }
 
     /// <summary>Deletes all rows of a station that has gone.</summary>
     internal static void Delete(Station station, List<EntityState> entities)
     {
-        foreach (var name in station.Windows.Values.SelectMany(window => RowNamesOf(window.Topic)))
+        foreach (var name in station.Windows.All.Values.SelectMany(window => RowNamesOf(window.Topic)).Concat(station.Device?.All.Keys ?? []))
             entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, name), null));
-        if (station.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, null));
+        if (station.Entry.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, null));
     }
 
     /// <summary>Fills a station with its rows. What it owes is registered with the shard; nothing goes on before it resumes.</summary>
@@ -89,8 +89,10 @@ internal static class StationRows
         foreach (var row in rows)
         {
             if (row.Kind != EntityKind.Window) own = row;
+            else if (context.Pipeline.DeviceWindows.TryGetValue(TopicOf(row), out var ofDevice))
+                (station.Device ??= new DeviceWindows(context.WindowContexts)).Restore(ofDevice, row.State);
             else if (context.Pipeline.FindWindow(TopicOf(row)) is { } topic)
-                station.Restore(context.WindowContexts.Of(topic), row.State!, ExtraRowsOf(topic, row, rows));
+                station.Windows.Restore(station, context.WindowContexts.Of(topic), row.State!, ExtraRowsOf(topic, row, rows));
             else if (ModuleStateRows.Read(row) is { } state) (station.States ??= new ModuleStates()).Restore(state);
             else if (ForecastRows.Read(row, context.Pipeline) is { } forecast) station.Forecasts = [.. station.Forecasts, forecast];
         }
@@ -110,7 +112,8 @@ internal static class StationRows
     /// <summary>The row holds a window that is empty once its expired entries are dropped.</summary>
     public static bool HasExpired(EntityState row, PipelineConfiguration pipeline, WindowContexts windowContexts, long nowMs)
     {
-        if (pipeline.FindWindow(TopicOf(row)) is not { Scope: TopicScope.Station } topic || (topic.TtlMs is null && topic.Span is null)) return false;
+        if (pipeline.FindWindow(TopicOf(row)) is not { Scope: TopicScope.Station, IsDeviceWindow: false } topic) return false;
+        if (topic.TtlMs is null && topic.Span is null) return false;
         var window = TopicWindows.Load(windowContexts.Of(topic), row.State);
         window.Expire(nowMs);
         return window.IsEmpty;
@@ -147,12 +150,12 @@ internal static class StationRows
 
     // A sampled grid has several rows, so that a sample rewrites only a small one.
     private static IEnumerable<string> RowNamesOf(TopicConfiguration topic) =>
-        Enumerable.Range(0, topic.Grid is { IsSampled: true } ? 1 + SampleWindow.ExtraRowCount : 1).Select(number => RowName(topic.Name, number));
+        Enumerable.Range(0, TopicWindows.RowCountOf(topic)).Select(number => RowName(topic.Name, number));
 
     private static string RowName(string topic, int number) => number == 0 ? topic : FormattableString.Invariant($"{topic}#{number}");
 
     private static Func<int, byte[]?>? ExtraRowsOf(TopicConfiguration topic, EntityState first, IEnumerable<EntityState> rows) =>
-        topic.Grid is not { IsSampled: true } ? null
+        TopicWindows.RowCountOf(topic) == 1 ? null
         : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State).FirstOrDefault();
 
     private static string TopicOf(EntityState row) => NameOf(row.Key).ToString();
@@ -160,10 +163,10 @@ internal static class StationRows
     private static void LoadStation(Station station, EntityState row)
     {
         var state = StationState.Parser.ParseFrom(row.State);
-        station.WasSaved = true;
+        station.Entry.WasSaved = true;
         station.IsPaused = state.Paused;
         if (state.StatesExpireMs > 0 && station.States is { } states) states.ExpiresMs = state.StatesExpireMs;
-        station.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
+        station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         foreach (var saved in state.Triggers.OrderBy(trigger => trigger.Id))
         {
             var trigger = new Trigger(saved.Id, saved.Module)
@@ -178,7 +181,7 @@ internal static class StationRows
             trigger.Awaits.AddRange(saved.Awaits);
             foreach (var debt in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(debt));
             station.Context.Calls.Add(trigger, station);
-            var queue = station.QueueOf(saved.Module);
+            var queue = station.Calls.Of(saved.Module);
             var topics = saved.Topics.Select(topic => LoadCaptured(station, topic, saved.CapturedMs)).ToArray();
             if (saved.CapturedMs > 0)
             {
@@ -201,11 +204,11 @@ internal static class StationRows
 
         foreach (var waiting in state.Waiting)
         {
-            station.WaitingOf(waiting.Topic)[waiting.Second] = waiting.Batches.Select(batch => (batch.Module, BatchStateMessage.FromMessage(batch.Batch)))
+            station.Slots.Of(waiting.Topic)[waiting.Second] = waiting.Batches.Select(batch => (batch.Module, BatchStateMessage.FromMessage(batch.Batch)))
                 .ToList();
         }
 
-        foreach (var interval in state.Intervals) station.Restore(new Interval(interval.Module, interval.DueMs));
+        foreach (var interval in state.Intervals) station.Intervals.Restore(new Interval(interval.Module, interval.DueMs));
     }
 
     private static EventSpan? SpanOf(TriggerState saved) =>
@@ -224,7 +227,7 @@ internal static class StationRows
         }
 
         var window = status != TopicStatus.Available ? null
-            : station.Windows.GetValueOrDefault(saved.Topic) ?? station.Context.Globals.Find(saved.Topic);
+            : station.Windows.Find(saved.Topic) ?? station.Context.Globals.Find(saved.Topic);
         var asOfMs = AsOfMs(saved, capturedMs);
         // Calls that have begun since may have taken a global window further.
         var past = window?.AgedMs > asOfMs ? station.Context.Globals.Stored(saved.Topic) : null;

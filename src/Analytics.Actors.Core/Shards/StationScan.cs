@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
 
@@ -22,7 +22,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
     private readonly HashSet<string> awaited = new(StringComparer.Ordinal);
 
     // The longest time for which a silent station's event-time window stays open; null without such windows.
-    private readonly long? spanWaitMs = pipeline.Modules.Values.Max(module => module.Span?.LengthMs + module.Span?.LatenessMs + SpanWindow.IdleMs);
+    private readonly long? spanWaitMs = pipeline.Modules.Values.Max(module => module.Span?.LengthMs + module.Span?.LatenessMs + WindowTimer.IdleDelayMs);
     private EntityKind? kind = isNew ? null : EntityKind.Station;
     private string? after;
     private bool isPageWanted = true;

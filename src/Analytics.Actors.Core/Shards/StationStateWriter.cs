@@ -21,19 +21,19 @@ internal static class StationStateWriter
         var state = station.Context.WindowContexts.Writer;
         if (station.States is { ExpiresMs: not DueTimes.Never } states) state.Number(StationState.StatesExpireMsFieldNumber, states.ExpiresMs);
         state.Flag(StationState.PausedFieldNumber, station.IsPaused);
-        state.Number(StationState.WakeMsFieldNumber, station.SavedWakeMs ?? 0);
-        for (var index = station.Intervals.Count - 1; index >= 0; index--)
+        state.Number(StationState.WakeMsFieldNumber, station.Entry.SavedWakeMs ?? 0);
+        for (var index = station.Intervals.All.Count - 1; index >= 0; index--)
         {
-            var (mark, (module, dueMs)) = (state.Length, station.Intervals.At(index));
+            var (mark, (module, dueMs)) = (state.Length, station.Intervals.All.At(index));
             state.Number(IntervalState.DueMsFieldNumber, dueMs);
             state.Text(IntervalState.ModuleFieldNumber, module);
             state.Close(StationState.IntervalsFieldNumber, mark);
         }
 
-        for (var index = station.WaitingForSecond.Count - 1; index >= 0; index--) Write(station.WaitingForSecond.At(index), state);
-        for (var index = station.Queues.Count - 1; index >= 0; index--)
+        for (var index = station.Slots.All.Count - 1; index >= 0; index--) Write(station.Slots.All.At(index), state);
+        for (var index = station.Calls.Queues.Count - 1; index >= 0; index--)
         {
-            var queue = station.Queues.At(index);
+            var queue = station.Calls.Queues.At(index);
             if (queue.Count == 0) continue;
             var forecast = station.Context.Modules.GetValueOrDefault(queue.Name)?.Forecast;
             for (var position = queue.Count - 1; position >= 0; position--) Write(queue[position], forecast, state);
@@ -42,7 +42,7 @@ internal static class StationStateWriter
         return state.Take();
     }
 
-    private static void Write(WaitingSeconds seconds, StateWriter state)
+    private static void Write(WaitingSlots seconds, StateWriter state)
     {
         for (var index = seconds.Count - 1; index >= 0; index--)
         {
@@ -50,7 +50,7 @@ internal static class StationStateWriter
             for (var position = waiting.Count - 1; position >= 0; position--)
             {
                 var batchMark = state.Length;
-                BatchStateMessage.Write(WaitingBatch.BatchFieldNumber, waiting[position].Debt, state);
+                BatchStateMessage.Write(WaitingBatch.BatchFieldNumber, waiting[position].Batch, state);
                 state.Text(WaitingBatch.ModuleFieldNumber, waiting[position].Module);
                 state.Close(WaitingSecond.BatchesFieldNumber, batchMark);
             }

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
 
@@ -80,16 +81,16 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
     /// <summary>Asks memory for the stations behind a place, for who goes through all of them.</summary>
     public void PrefetchFrom(int index)
     {
-        if (index + 3 * Ahead < Count) Station.Prefetch(stations[index + 3 * Ahead]);
-        if (index + 2 * Ahead < Count) stations[index + 2 * Ahead].PrefetchWindows();
-        if (index + Ahead < Count) stations[index + Ahead].PrefetchFirstWindow();
+        if (index + 3 * Ahead < Count) Prefetch.Object(stations[index + 3 * Ahead], StationPrefetcher.StationBytes);
+        if (index + 2 * Ahead < Count) stations[index + 2 * Ahead].Windows.All.Prefetch();
+        if (index + Ahead < Count && stations[index + Ahead].Windows.All.First is { } window) TopicWindow.Prefetch(window);
     }
 
     /// <summary>Adds a station whose id none has.</summary>
     public void Add(Station station)
     {
         if (Count == stations.Length) Grow();
-        station.TableIndex = Count;
+        station.Entry.TableIndex = Count;
         stations[Count++] = station;
         Put(new Slot(station, Utf8Names.Comparer.GetHashCode(station.Id)));
     }
@@ -108,7 +109,7 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
 
         slots[at] = default;
         var last = stations[--Count];
-        stations[last.TableIndex = station.TableIndex] = last;
+        stations[last.Entry.TableIndex = station.Entry.TableIndex] = last;
         stations[Count] = null!;
     }
 

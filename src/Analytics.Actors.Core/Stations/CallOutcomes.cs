@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -43,6 +44,13 @@ internal static class CallOutcomes
     /// <summary>Reports to a batch that the station has no result, with the reason.</summary>
     public static void ReportNoResult(Station station, string module, in PendingBatch debt, string reason, long nowMs) =>
         station.Context.Outcomes.Route(station.Id, module, debt, Outcome.Nothing, default, reason, 0, nowMs);
+
+    /// <summary>Reports no result to every batch of a station event.</summary>
+    public static void ReportNoResult(OutcomeRouter outcomes, string station, in StationEvent stationEvent, string reason, long nowMs)
+    {
+        foreach (var batch in stationEvent.Batches.Span)
+            outcomes.Route(station, batch.Module, stationEvent.Pending(batch), Outcome.Nothing, default, reason, 0, nowMs);
+    }
 
     /// <summary>Writes a dead letter, whose source is the record that asked for the call, where one did.</summary>
     public static void Reject(Station station, ModuleConfiguration module, Trigger trigger, string why, long nowMs)

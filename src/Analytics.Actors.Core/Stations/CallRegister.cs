@@ -165,7 +165,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         var call = IdOf(trigger);
         running.Remove(call);
         if (withheld.Exists(waiting => waiting.Id == call) || outputs.Calls.RemoveAll(waiting => waiting.Id == call) > 0)
-            station.QueueOf(trigger.Module).IsStuck = false;
+            station.Calls.Of(trigger.Module).IsStuck = false;
         else stuck[call] = (station, trigger.Module);
     }
 

@@ -153,6 +153,6 @@ internal static class Inputs
     }
 
     private static TopicWindow? WindowOf(Station station, string topic) =>
-        station.FindWindow(topic) is { Topic.Scope: not TopicScope.Global } own ? own
+        station.Windows.Find(topic) is { Topic.Scope: not TopicScope.Global } own ? own
         : station.Context.Pipeline.Topics[topic].Scope == TopicScope.Global ? station.Context.Globals.Find(topic) : null;
 }

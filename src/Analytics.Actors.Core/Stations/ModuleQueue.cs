@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
@@ -97,11 +98,16 @@ internal sealed class ModuleQueue(string module) : INamed
         return all;
     }
 
-    /// <summary>Removes the triggers during whose call the process crashed <paramref name="deaths"/> times or more.</summary>
-    public List<Trigger> TakeCrashed(int deaths)
+    /// <summary>Removes the triggers that have crashed the process too often, and returns them with the reason for their failure.</summary>
+    public List<(Trigger Trigger, string Reason)> TakeCrashed(ModuleConfiguration configuration)
     {
-        var deadly = (ready ?? []).Where(trigger => trigger.Crashes >= deaths).ToList();
-        ready?.RemoveAll(trigger => trigger.Crashes >= deaths);
-        return deadly;
+        List<(Trigger, string)> crashed = [];
+        ready?.RemoveAll(trigger =>
+        {
+            if (AttemptPolicy.CrashFailureOf(configuration, trigger) is not { } reason) return false;
+            crashed.Add((trigger, reason));
+            return true;
+        });
+        return crashed;
     }
 }

@@ -36,6 +36,30 @@ internal sealed class ModuleStates
     /// <summary>Returns the module's state, or empty memory if it has none.</summary>
     public ReadOnlyMemory<byte> Of(string module) => states.TryGetValue(module, out var state) ? state.Json : default(ReadOnlyMemory<byte>);
 
+    /// <summary>Applies the state that a successful call returned: one valid JSON object. An object without fields deletes the state.</summary>
+    public static void Store(Station station, string module, ReadOnlySpan<byte> json, long nowMs)
+    {
+        var whitespace = " \t\r\n"u8;
+        var hasFields = !json.Trim(whitespace)[1..^1].Trim(whitespace).IsEmpty;
+        if (hasFields) (station.States ??= new ModuleStates()).Set(module, json, nowMs);
+        else station.States?.Set(module, [], nowMs);
+    }
+
+    /// <summary>Starts the retention when the station has lost its data, cancels it when data returns, and deletes the states when it ends.</summary>
+    public void ReviewRetention(Station station, long nowMs)
+    {
+        var isKept = IsEmpty || !station.Windows.IsEmpty || station.IsPaused;
+        var expiresMs = isKept ? DueTimes.Never : Math.Min(ExpiresMs, nowMs + RetentionMs);
+        if (expiresMs <= nowMs)
+        {
+            Clear(nowMs);
+            expiresMs = DueTimes.Never;
+        }
+
+        if (expiresMs != ExpiresMs) station.CoreIsDirty = true;
+        ExpiresMs = expiresMs;
+    }
+
     /// <summary>Replaces the module's state. Empty bytes delete it. Equal bytes cause no write.</summary>
     public void Set(string module, ReadOnlySpan<byte> json, long nowMs)
     {

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Windows;
+
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>A pending module call of a station, for diagnostics.</summary>

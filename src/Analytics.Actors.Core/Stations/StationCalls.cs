@@ -32,6 +32,10 @@ internal struct StationCalls
         }
     }
 
+    /// <summary>The batches that wait for the pending calls, with their modules.</summary>
+    public readonly IEnumerable<(string Module, PendingBatch Batch)> Batches =>
+        queues.Values.SelectMany(queue => queue.All).SelectMany(trigger => trigger.Batches.Select(batch => (trigger.Module, batch)));
+
     /// <summary>True if no call is pending and no timed-out call is still running.</summary>
     public readonly bool IsIdle
     {
@@ -67,7 +71,7 @@ internal struct StationCalls
     /// <param name="recordMs">The timestamp of the record that is the cause, or the time of the timer.</param>
     /// <param name="traceParent">The trace context of the record that is the cause.</param>
     public void Begin(
-        Station station, ExecutionPlan wave, ReadOnlySpan<(string Module, PendingBatch Debt)> owed, CapturedTopic[] pinned, long recordMs, long nowMs,
+        Station station, ExecutionPlan wave, ReadOnlySpan<(string Module, PendingBatch Batch)> owed, CapturedTopic[] pinned, long recordMs, long nowMs,
         EventSpan? span = null, string? traceParent = null)
     {
         if (wave.IsEmpty && owed.Length == 0) return;
@@ -93,7 +97,7 @@ internal struct StationCalls
         for (var index = 0; index < owed.Length; index++)
         {
             if (wave.Find(owed[index].Module) is null)
-                CallOutcomes.ReportNoResult(station, owed[index].Module, owed[index].Debt, "the module was removed or is not triggered by this topic", nowMs);
+                CallOutcomes.ReportNoResult(station, owed[index].Module, owed[index].Batch, "the module was removed or is not triggered by this topic", nowMs);
         }
     }
 
@@ -136,7 +140,7 @@ internal struct StationCalls
             queue.WaitUntilMs = Math.Min(queue.WaitUntilMs, nowMs + module.CallTimeoutMs);
             foreach (var trigger in queue.All)
             {
-                if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + RetryDelayMs(module, trigger));
+                AttemptPolicy.LimitRetryDelay(module, trigger, nowMs);
                 if (trigger.IncompleteDueMs > nowMs + module.IncompleteDelayMs) trigger.IncompleteDueMs = nowMs + module.IncompleteDelayMs;
             }
         }
@@ -150,20 +154,14 @@ internal struct StationCalls
         var module = station.Context.Modules[trigger.Module];
         var queue = Of(module.Name);
         queue.Running = null;
-        (queue.IsStuck, queue.WaitUntilMs) = (!releases, nowMs + module.CallTimeoutMs);
+        queue.IsStuck = !releases;
+        queue.WaitUntilMs = nowMs + module.CallTimeoutMs;
         station.CoreIsDirty = true;
-        var isFinal = outcome.Kind != CallOutcomeKind.Error || trigger.Attempts > module.Retries;
+        var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
         outputs.Raise(new CallEnded(
             outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal, trigger.Captured?.TimeMs ?? nowMs) { Span = trigger.Span });
-        if (isFinal)
-        {
-            Finish(station, module, trigger, outcome, nowMs);
-            return;
-        }
-
-        trigger.Failures++;
-        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger);
-        queue.PutBack(trigger);
+        if (isFinal) Finish(station, module, trigger, outcome, nowMs);
+        else queue.PutBack(trigger);
     }
 
     /// <summary>Lets dependent modules stop waiting for calls that are queued behind a stuck call.</summary>
@@ -187,7 +185,8 @@ internal struct StationCalls
             if (queue.Running is { } trigger)
             {
                 running.Add(trigger);
-                (queue.IsStuck, queue.WaitUntilMs) = (true, nowMs + station.Context.Modules[queue.Name].CallTimeoutMs);
+                queue.IsStuck = true;
+                queue.WaitUntilMs = nowMs + station.Context.Modules[queue.Name].CallTimeoutMs;
             }
 
             CancelQueue(station, queue, reason, nowMs);
@@ -202,7 +201,7 @@ internal struct StationCalls
         foreach (var queue in queues.All)
         {
             if (queue.Running is not { } trigger) continue;
-            trigger.Attempts--;
+            AttemptPolicy.Interrupt(trigger);
             queue.Running = null;
             queue.PutBack(trigger);
             station.CoreIsDirty = true;
@@ -224,8 +223,7 @@ internal struct StationCalls
         foreach (var queue in queues.All)
         {
             var module = modules[queue.Name];
-            foreach (var trigger in queue.TakeCrashed(CrashesBeforeIsolation(module) + 1))
-                Fail(station, module, trigger, $"the process terminated {trigger.Crashes} times during this call", nowMs);
+            foreach (var (trigger, reason) in queue.TakeCrashed(module)) Fail(station, module, trigger, reason, nowMs);
         }
 
         // A trigger may wait for a call whose module was removed.
@@ -245,22 +243,15 @@ internal struct StationCalls
         }
     }
 
-    internal static long RetryDelayMs(ModuleConfiguration module, Trigger trigger) => module.RetryDelayMs << Math.Min(trigger.Attempts - 1, 10);
-
-    // After this many process crashes, a call has one attempt left and runs alone. Only a crash during that attempt proves that the call is the
-    // cause.
-    internal static int CrashesBeforeIsolation(ModuleConfiguration module) => Math.Max(1, module.Retries);
-
     // Returns false if the input cannot be built. The call has then failed without running.
     private bool TryStart(Station station, ModuleQueue queue, Trigger trigger, long nowMs)
     {
         var context = station.Context;
         var module = context.Modules[queue.Name];
-        if (trigger.Crashes >= CrashesBeforeIsolation(module) && !context.Calls.MayRunIsolated(trigger))
+        if (AttemptPolicy.TryAwaitIsolation(context.Calls, module, trigger))
         {
             queue.Running = null;
             queue.PutBack(trigger);
-            context.Calls.AwaitIsolation(trigger);
             return true;
         }
 
@@ -270,7 +261,7 @@ internal struct StationCalls
         try
         {
             if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger.Captured!, nowMs);
-            input = trigger.Captured!.ToModuleInput(station.Id, station.StateOf(module.Name));
+            input = trigger.Captured!.ToModuleInput(station.Id, station.States?.Of(module.Name) ?? default);
         }
         catch (Exception cause)
         {
@@ -282,9 +273,7 @@ internal struct StationCalls
             return false;
         }
 
-        trigger.Attempts++;
-        trigger.BeganMs = nowMs;
-        context.Calls.Begin(module, trigger, input);
+        AttemptPolicy.Begin(context.Calls, module, trigger, input, nowMs);
         return true;
     }
 
@@ -301,7 +290,7 @@ internal struct StationCalls
 
     // Returns null if the module is skipped, in which case its batches immediately receive no result.
     private Trigger? Fire(
-        Station station, PlanStep member, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Debt)> owed, CapturedTopic[] pinned,
+        Station station, PlanStep member, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> owed, CapturedTopic[] pinned,
         long nowMs, EventSpan? span, string? traceParent)
     {
         var (module, context) = (member.Module, station.Context);
@@ -327,7 +316,7 @@ internal struct StationCalls
         }
 
         foreach (ref readonly var one in owed)
-            if (one.Module == module.Name) trigger.AddBatch(one.Debt);
+            if (one.Module == module.Name) trigger.AddBatch(one.Batch);
         trigger.AddTrace(traceParent);
         trigger.IsRequested |= member.IsDirect;
         trigger.Pinned = pinned;
@@ -359,10 +348,10 @@ internal struct StationCalls
     }
 
     private static Trigger? Skip(
-        Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, PendingBatch Debt)> owed, string reason, long nowMs)
+        Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, PendingBatch Batch)> owed, string reason, long nowMs)
     {
         foreach (ref readonly var one in owed)
-            if (one.Module == module.Name) CallOutcomes.ReportNoResult(station, module.Name, one.Debt, reason, nowMs);
+            if (one.Module == module.Name) CallOutcomes.ReportNoResult(station, module.Name, one.Batch, reason, nowMs);
         return null;
     }
 
@@ -406,7 +395,7 @@ internal struct StationCalls
         station.Context.Calls.Remove(trigger);
         // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
         if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false } && !station.Context.Outcomes.IsTooLarge(outcome.Json))
-            station.SetState(module.Name, outcome.State.Span, nowMs);
+            ModuleStates.Store(station, module.Name, outcome.State.Span, nowMs);
         if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result) StationForecast.Add(station, module, trigger, outcome, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
         if (station.Context.OutputOf(module) is not { } output)

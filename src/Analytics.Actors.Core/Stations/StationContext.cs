@@ -4,12 +4,11 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Items;
 
 namespace Analytics.Actors.Core.Stations;
-
-/// <summary>A module that runs per event-time window, with its input topics and the windows that collect their entries.</summary>
-internal sealed record SpanModule(ModuleConfiguration Module, (string Topic, string Window)[] Topics);
 
 /// <summary>
 /// The dependencies that all stations of one shard share. A node can hold a million stations, so each station keeps one reference to this
@@ -22,9 +21,10 @@ internal sealed class StationContext
     private readonly Dictionary<string, FieldOwnersCache> owners = new(StringComparer.Ordinal);
 
     public StationContext(
-        PipelineConfiguration pipeline, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts, GlobalWindows globals,
+        ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts, GlobalWindows globals,
         ISourceProgress progress)
     {
+        var pipeline = settings.Pipeline;
         Pipeline = pipeline;
         Outputs = outputs;
         Outcomes = outcomes;
@@ -33,7 +33,7 @@ internal sealed class StationContext
         Globals = globals;
         Progress = progress;
         HasDevices = pipeline.DeviceWindows.Count > 0;
-        Derived = new DerivedItems(pipeline, outputs);
+        Derived = new DerivedItems(settings, outputs);
         ZoneField = pipeline.StationTimeZone is { } zone ? new FieldLocator([zone.Member]) : null;
         Modules = pipeline.Modules.Values.Where(module => module.Enabled).ToDictionary(module => module.Name, StringComparer.Ordinal);
         SpanModules = Modules.Values.Where(module => module.Span is not null).Select(module => new SpanModule(

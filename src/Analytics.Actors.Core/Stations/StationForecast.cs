@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -24,7 +23,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     {
         foreach (var module in station.Context.ForecastModules)
         {
-            if (station.FindWindow(module.Forecast!.Topic) is not { HasInput: true } window) continue;
+            if (station.Windows.Find(module.Forecast!.Topic) is not { HasInput: true } window) continue;
             var own = Of(station, module);
             if (own.Observe(window) || own.Ledger.HasActuals) own.Score(station, own.PendingOrigin(station));
         }
@@ -35,7 +34,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     {
         var own = Of(station, module);
         if (BasisOf(own.forecast, trigger) is not { } basis || ForecastValues.Read(outcome.Json.Span, own.forecast) is not { } values) return;
-        if (station.FindWindow(own.forecast.Topic) is { HasInput: true } window) own.Observe(window);
+        if (station.Windows.Find(own.forecast.Topic) is { HasInput: true } window) own.Observe(window);
         own.Score(station, ForecastLedger.OriginOf(basis));
         var version = outcome.Version ?? "";
         own.Ledger.UseVersion(version, nowMs);
@@ -78,7 +77,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     private bool Observe(TopicWindow window)
     {
         // Shaping a sampled grid aggregates its samples, which must not happen for every sample.
-        var stamp = window is SampleWindow { Topic.IncludesOpenPeriod: false } sampled ? sampled.ClosedUntilMs : window.Version;
+        var stamp = window.ClosedPeriodEndMs is { } endMs && !window.Topic.IncludesOpenPeriod ? endMs : window.Version;
         if (window == observed && stamp == observedStamp) return false;
         (observed, observedStamp) = (window, stamp);
         if (window.TryShape()?.FindMeasured(forecast.Of) is { } current) Ledger.Observe(current);
@@ -97,7 +96,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     // Calls are in trigger order, so the first one that has the grid has the oldest origin.
     private long PendingOrigin(Station station)
     {
-        if (!station.Queues.TryGetValue(Module, out var queue) || queue.Count == 0) return long.MaxValue;
+        if (!station.Calls.Queues.TryGetValue(Module, out var queue) || queue.Count == 0) return long.MaxValue;
         for (var index = 0; index < queue.Count; index++)
             if (BasisOf(forecast, queue[index]) is { } basis) return ForecastLedger.OriginOf(basis);
         return long.MaxValue;

@@ -19,6 +19,18 @@ internal struct StationIntervals
     /// </summary>
     public readonly bool IsSuspended => intervals.Count > 0 && intervals.First.DueMs == DueTimes.Never;
 
+    /// <summary>When the first timer is due, in ms.</summary>
+    public readonly long DueMs
+    {
+        get
+        {
+            var dueMs = DueTimes.Never;
+            if (IsSuspended) return dueMs;
+            foreach (ref readonly var interval in intervals.All) dueMs = Math.Min(dueMs, interval.DueMs);
+            return dueMs;
+        }
+    }
+
     public void Restore(Interval interval) => intervals.Set(interval);
 
     public void Clear() => intervals.Clear();
@@ -38,7 +50,7 @@ internal struct StationIntervals
         }
     }
 
-    public void TimePassed(Station station, ref StationCalls calls, long nowMs)
+    public void TimePassed(Station station, long nowMs)
     {
         var context = station.Context;
         foreach (var (module, due) in intervals.All)
@@ -48,8 +60,8 @@ internal struct StationIntervals
             intervals.Set(new Interval(module, nowMs + length));
             station.CoreIsDirty = true;
             // A call of an earlier interval that has not begun yet serves this one too: else they would pile up behind a stuck one.
-            if (calls.Of(module).Latest is { Batches.Count: 0 }) continue;
-            calls.Begin(station, context.PlanOf(configuration), [], [], nowMs, nowMs);
+            if (station.Calls.Of(module).Latest is { Batches.Count: 0 }) continue;
+            station.Calls.Begin(station, context.PlanOf(configuration), [], [], nowMs, nowMs);
         }
     }
 

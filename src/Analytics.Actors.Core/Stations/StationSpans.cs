@@ -9,33 +9,26 @@ namespace Analytics.Actors.Core.Stations;
 /// <summary>Triggers a station's modules for tumbling event-time windows (spans), once per window when it closes for this station.</summary>
 internal struct StationSpans()
 {
-    // How often it is looked whether all has been read that was sent before.
-    private const long ReadAgainMs = 1_000;
-
-    /// <summary>When the next span may be over, ms, if nothing comes before.</summary>
+    /// <summary>When the next span closes if no record arrives, in ms.</summary>
     public long DueMs { get; private set; } = DueTimes.Never;
 
     public void Clear() => DueMs = DueTimes.Never;
 
-    /// <summary>Has the windows of spans gather what a part has brought to that of its topic.</summary>
-    public void Gather(Station station, WindowContext source, in StationEvent part, long nowMs)
+    /// <summary>Adds the items that a topic's own window has received to the span windows of that topic.</summary>
+    public void Gather(Station station, WindowContext source, in StationEvent stationEvent, long nowMs)
     {
         var isChanged = false;
-        for (var index = 0; index < source.Spans.Length; index++)
+        foreach (var topic in source.Spans)
         {
-            var window = (SpanWindow)station.WindowOf(source.Spans[index]);
-            var context = window.Context;
-            // What has been read of a plain record is there for the span too.
-            (context.FastReader, context.SpanEntries.FastReader) = (source.FastReader, source.FastReader);
-            window.ReceivesWarm = part.IsWarm;
-            var change = station.Apply(window, part, nowMs);
-            (context.FastReader, context.SpanEntries.FastReader) = (null, null);
-            station.Reject(part, change.Rejected, nowMs);
-            isChanged |= change.Changed;
+            var window = station.Windows.Of(station, topic);
+            // The fields of a plain record have been located already.
+            window.Context.ShareFastReader(source.FastReader);
+            isChanged |= station.Windows.Receive(station, window, stationEvent, nowMs).Changed;
+            window.Context.ShareFastReader(null);
         }
 
         // Any entry can bring the timer forward: it may open a shorter span, or advance the watermark faster than the clock.
-        if (isChanged) Call(station, part.TimestampMs, nowMs);
+        if (isChanged) CallDue(station, stationEvent.TimestampMs, nowMs);
     }
 
     public void TimePassed(Station station, long nowMs)
@@ -43,87 +36,51 @@ internal struct StationSpans()
         if (DueMs > nowMs) return;
         var outputs = station.Context.Outputs;
         outputs.Raise(new TimerFired(outputs.Shard, "window", station.Id));
-        Call(station, nowMs, nowMs);
+        CallDue(station, nowMs, nowMs);
     }
 
-    /// <summary>Calls modules for all spans that are over.</summary>
+    /// <summary>Calls the modules for all spans that are due, and sets the timer for the next one.</summary>
     /// <param name="recordMs">The timestamp of the record that may have closed a span, or the current time if there is no record.</param>
-    public void Call(Station station, long recordMs, long nowMs)
+    public void CallDue(Station station, long recordMs, long nowMs)
     {
         DueMs = DueTimes.Never;
-        foreach (var called in station.Context.SpanModules)
+        foreach (var module in station.Context.SpanModules)
         {
-            while (CallForNext(station, called, recordMs, nowMs)) { }
+            while (FindDue(station, module, nowMs) is { } span) Call(station, module, span, recordMs, nowMs);
         }
     }
 
-    // The oldest span first; after a correction it is looked again.
-    private bool CallForNext(Station station, SpanModule called, long recordMs, long nowMs)
+    // Corrections come before the oldest open span. If neither is due, the timer is set and the result is null.
+    private DueSpan? FindDue(Station station, SpanModule module, long nowMs)
     {
-        (long StartMs, long EndMs)? oldest = null;
-        (long StartMs, long EndMs, long DueMs)? correction = null;
-        foreach (var (_, name) in called.Topics)
-        {
-            if (station.FindWindow(name) is not SpanWindow window) continue;
-            if (window.Oldest is { } open && !(oldest?.StartMs <= open.StartMs)) oldest = open;
-            if (window.Correction is { } late && !(correction?.DueMs <= late.DueMs)) correction = late;
-        }
+        var spans = new SpanSet(station.Windows.All, module);
+        var correction = spans.FirstCorrection();
+        if (correction?.DueMs <= nowMs) return correction;
 
-        if (correction is { } due && due.DueMs <= nowMs)
-        {
-            CallFor(station, called, due.StartMs, due.EndMs, recordMs, nowMs);
-            return true;
-        }
-
-        var overMs = oldest is { } span ? CloseTimeMs(station, called, span.EndMs) : DueTimes.Never;
+        var oldest = spans.OldestOpen();
+        var closeMs = oldest?.DueMs ?? DueTimes.Never;
+        var closesForInactivity = closeMs <= nowMs && closeMs != long.MinValue;
         // Consumer lag and outages are not inactivity.
-        if (overMs <= nowMs && overMs != long.MinValue && overMs > IdleClockMs(station, called, nowMs)) overMs = nowMs + ReadAgainMs;
-        if (overMs <= nowMs)
-        {
-            CallFor(station, called, oldest!.Value.StartMs, oldest.Value.EndMs, recordMs, nowMs);
-            return true;
-        }
+        if (closesForInactivity && closeMs > IdleClockMs(station, module, nowMs)) closeMs = nowMs + WindowTimers.RecheckMs;
+        if (closeMs <= nowMs) return oldest;
 
-        DueMs = Math.Min(DueMs, Math.Min(overMs, correction?.DueMs ?? DueTimes.Never));
-        return false;
+        DueMs = Math.Min(DueMs, Math.Min(closeMs, correction?.DueMs ?? DueTimes.Never));
+        return null;
     }
 
-    private static long IdleClockMs(Station station, SpanModule called, long nowMs) =>
-        called.Topics.Min(topic => station.IdleClockMs(topic.Topic, nowMs));
+    private static long IdleClockMs(Station station, SpanModule module, long nowMs) =>
+        module.Topics.Min(topic => WindowTimers.IdleClockMs(station, topic.Topic, nowMs));
 
-    // Returns when event time will pass the window's end plus its allowed lateness in all topics, if no more records arrive.
-    private static long CloseTimeMs(Station station, SpanModule called, long endMs)
+    private static void Call(Station station, SpanModule module, DueSpan span, long recordMs, long nowMs)
     {
-        var overMs = long.MinValue;
-        foreach (var (_, name) in called.Topics)
-        {
-            if (station.FindWindow(name) is SpanWindow { IsEmpty: false } window)
-                overMs = Math.Max(overMs, window.ReachesAtMs(endMs + called.Module.Span!.LatenessMs));
-        }
+        var closed = new SpanSet(station.Windows.All, module).Close(span, nowMs);
+        foreach (var (_, name) in module.Topics)
+            if (station.Windows.Find(name) is { } window) station.Windows.Touch(window);
+        if (closed is not var (entries, revision)) return;
 
-        return overMs;
-    }
-
-    private static void CallFor(Station station, SpanModule called, long startMs, long endMs, long recordMs, long nowMs)
-    {
-        var isLive = false;
-        foreach (var (_, name) in called.Topics) isLive |= station.FindWindow(name) is SpanWindow window && window.HasLiveEntries(startMs);
-        var pinned = new CapturedTopic[called.Topics.Length];
-        var revision = 0;
-        for (var index = 0; index < pinned.Length; index++)
-        {
-            var (topic, name) = called.Topics[index];
-            TopicWindow? entries = null;
-            if (station.FindWindow(name) is SpanWindow window)
-            {
-                if (window.Take(startMs, endMs, nowMs, isLive) is { } taken)
-                    (entries, revision) = (taken.Entries, Math.Max(revision, taken.Revision));
-                station.Touch(window);
-            }
-
-            if (isLive) pinned[index] = Inputs.Pin(topic, entries, nowMs);
-        }
-
-        if (isLive) station.Begin(station.Context.PlanOf(called.Module), pinned, recordMs, nowMs, new EventSpan(startMs, endMs, revision));
+        var pinned = new CapturedTopic[entries.Length];
+        for (var index = 0; index < pinned.Length; index++) pinned[index] = Inputs.Pin(module.Topics[index].Topic, entries[index], nowMs);
+        var plan = station.Context.PlanOf(module.Module);
+        station.Calls.Begin(station, plan, [], pinned, recordMs, nowMs, new EventSpan(span.StartMs, span.EndMs, revision));
     }
 }

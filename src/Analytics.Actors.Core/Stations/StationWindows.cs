@@ -1,87 +1,87 @@
-using System.Buffers.Text;
-using System.Globalization;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Stations;
 
-/// <summary>
-/// The windows of one station, its time zone, and the time at which its first open second closes. Like the station's other components, it is a struct
-/// embedded in the station, because a node may hold a million stations.
-/// </summary>
-internal struct StationWindows()
+/// <summary>The windows of one station, and the time zone in which they read local times.</summary>
+internal struct StationWindows
 {
     private NamedItems<TopicWindow> windows;
 
-    // Where it is not that of the topics.
-    private LocalClock? clock;
-    private int secondsWindows;
-
-    /// <summary>When the first open second closes for silence, ms: asked for with every record, and changed by few.</summary>
-    public long SilenceDueMs { get; private set; } = DueTimes.Never;
-
-    /// <summary>The next checkpoint has something to write.</summary>
+    /// <summary>True if the next checkpoint must write or delete a row.</summary>
     public bool IsDirty { get; private set; }
 
     public readonly NamedItems<TopicWindow> All => windows;
 
-    /// <summary>The clock of the station's own zone, where it has said which that is.</summary>
-    public readonly LocalClock? Clock => clock;
+    /// <summary>The clock of the station's own time zone, if the station has reported one.</summary>
+    public LocalClock? Clock { get; private set; }
 
     public readonly bool IsEmpty
     {
         get
         {
-            // Asked of all stations every minute.
             foreach (var window in windows.All)
-            {
                 if (!window.IsEmpty) return false;
-            }
-
             return true;
         }
     }
 
+    /// <summary>The time of the latest update of any window, in ms; null if there is no data.</summary>
+    public readonly long? NewestTimeMs => windows.Values.Max(window => window.NewestTimeMs);
+
+    /// <summary>Reports the warnings that a window has collected, under the name of a topic.</summary>
+    public static void ReportWarnings(Station station, WindowContext context, string topic)
+    {
+        if (!context.Times.HasWarnings) return;
+        var outputs = station.Context.Outputs;
+        outputs.Raise(new WarningsRaised(outputs.Shard, station.Id, topic, context.Times.TakeWarnings()));
+    }
+
     public readonly TopicWindow? Find(string topic) => windows.TryGetValue(topic, out var window) ? window : null;
 
-    public TopicWindow Of(Station station, TopicConfiguration topic)
-    {
-        if (Find(topic.Name) is { } window) return window;
-        window = TopicWindows.Create(station.Context.WindowContexts.Of(topic));
-        Put(station, window);
-        return window;
-    }
+    /// <summary>Returns the window of a topic, and creates it on first use.</summary>
+    public TopicWindow Of(Station station, TopicConfiguration topic) => Find(topic.Name) ?? Create(station, topic);
 
-    public void Put(Station station, TopicWindow window)
-    {
-        if (window is SpanWindow { Topic.SpanSiblings.Count: > 0 } span) span.FindSibling = station.FindWindow;
-        windows.Set(window);
-        FindSilence();
-    }
-
-    /// <summary>Puts an empty window in the place of one: the next checkpoint deletes its row.</summary>
-    public void Empty(Station station, TopicConfiguration topic)
-    {
-        Put(station, TopicWindows.Create(station.Context.WindowContexts.Of(topic)));
-        Touch(windows[topic.Name]);
-    }
-
-    public WindowChange Apply(Station station, TopicWindow window, in StationEvent part, long nowMs)
+    /// <summary>Passes an event to a window, updates the window's timer, and reports its warnings and dead letters.</summary>
+    public WindowChange Receive(Station station, TopicWindow window, in StationEvent stationEvent, long nowMs)
     {
         UseClock(station, window.Context);
-        var change = window.ApplyOrReject(part.Items.Span, part.TimestampMs, nowMs);
+        var input = new WindowEvent(stationEvent.Items.Span, stationEvent.TimestampMs) { IsWarm = stationEvent.IsWarm, Siblings = windows };
+        var change = window.Receive(input, nowMs);
         window.TrackRecord(nowMs, !change.Changed);
-        if (!change.Changed) return change;
-        FindClock(station, window);
-        Touch(window);
+        if (change.Changed)
+        {
+            FindClock(station, window);
+            Touch(window);
+        }
+
+        station.Timers.Note(station, window);
+        ReportWarnings(station, window.Context, window.Topic.Name);
+        for (var index = 0; index < change.Rejected.Count; index++)
+        {
+            var item = change.Rejected[index];
+            station.Context.Outputs.Reject(stationEvent.ToDeadLetter(item.Index, item.Form, station.Id, item.Reason, item.Bytes, nowMs));
+        }
+
         return change;
     }
 
+    /// <summary>Restores a window from its stored row.</summary>
+    public void Restore(Station station, WindowContext context, byte[] state, Func<int, byte[]?>? extraRow)
+    {
+        UseClock(station, context);
+        var window = TopicWindows.Load(context, state, extraRow);
+        Put(station, window);
+        FindClock(station, window);
+    }
+
+    /// <summary>Replaces a window with an empty one, so that the next checkpoint deletes its rows.</summary>
+    public void Clear(Station station, TopicConfiguration topic) => Touch(Create(station, topic));
+
+    /// <summary>Includes a window in the next checkpoint.</summary>
     public void Touch(TopicWindow window) => window.IsDirty = IsDirty = true;
 
     public void Saved()
@@ -91,72 +91,40 @@ internal struct StationWindows()
         foreach (var window in windows.All) window.IsDirty = false;
     }
 
-    /// <summary>Drops what is past its ttl.</summary>
+    /// <summary>Drops the entries that are older than their TTL.</summary>
     public void Expire(long nowMs)
     {
         foreach (var window in windows.All)
-        {
             if (window.Expire(nowMs)) Touch(window);
-        }
     }
 
-    /// <summary>See <see cref="TopicWindow.LimitTimers"/>.</summary>
-    public void LimitTimers(long nowMs)
-    {
-        foreach (var window in windows.All) window.LimitTimers(nowMs);
-        FindSilence();
-    }
-
-    /// <summary>Times of the items that come next are of the station's clock.</summary>
+    /// <summary>Selects the station's time zone for the items that a window of this context reads next.</summary>
     public readonly void UseClock(Station station, WindowContext context)
     {
-        if (station.Context.ZoneField is not null) context.Times.Clock = clock ?? context.Clock;
+        if (station.Context.ZoneField is not null) context.Times.Clock = Clock ?? context.Clock;
     }
 
-    /// <summary>The station's clock is the one that its newest data names.</summary>
-    public void FindClock(Station station, TopicWindow window)
+    private TopicWindow Create(Station station, TopicConfiguration topic)
+    {
+        var window = TopicWindows.Create(station.Context.WindowContexts.Of(topic));
+        Put(station, window);
+        return window;
+    }
+
+    private void Put(Station station, TopicWindow window)
+    {
+        windows.Set(window);
+        station.Timers.ResetExact(station);
+    }
+
+    // The newest entry of the configured topic names the station's time zone.
+    private void FindClock(Station station, TopicWindow window)
     {
         var context = station.Context;
-        if (context.ZoneField is not { } member || context.Pipeline.StationTimeZone?.Topic != window.Topic.Name) return;
-        clock = null;
-        if (window.NewestText(member) is not { Length: > 0 } name) return;
-        if (LocalClock.TryParse(name, out var own)) clock = own;
+        if (context.ZoneField is not { } field || context.Pipeline.StationTimeZone?.Topic != window.Topic.Name) return;
+        Clock = null;
+        if (window.NewestText(field) is not { Length: > 0 } name) return;
+        if (LocalClock.TryParse(name, out var own)) Clock = own;
         else context.Outputs.Raise(new WarningsRaised(context.Outputs.Shard, station.Id, window.Topic.Name, new WindowWarnings { UnknownZone = 1 }));
-    }
-
-    /// <summary>Seconds of a window have opened or closed.</summary>
-    public void NoteSilence(SecondsWindow changed)
-    {
-        if (secondsWindows == 1) SilenceDueMs = changed.IdleDueMs ?? DueTimes.Never;
-        else FindSilence();
-    }
-
-    /// <summary>A station's grid carries what it carries: power far beyond that is in another unit.</summary>
-    public readonly void CompareCapacity(GridWindow grid)
-    {
-        const double Beyond = 30;
-        var power = grid.NewestLargest;
-        if (power < Beyond) return;
-        foreach (var window in windows.All)
-        {
-            if (!window.Context.Plan.HasCapacity || window.TryShape() is not { } known || !known.Names.Contains(WindowPlan.Capacity)) continue;
-            if (!Utf8Parser.TryParse(known.GetJson(WindowPlan.Capacity).Span, out double capacity, out _) || capacity <= 0) continue;
-            if (power < capacity * Beyond) return;
-            ref var notices = ref grid.Context.Times.Warn();
-            notices.OtherUnit++;
-            notices.UnitHint = string.Create(CultureInfo.InvariantCulture, $"{power:0.###}, but {WindowPlan.Capacity} is {capacity:0.###}");
-            return;
-        }
-    }
-
-    private void FindSilence()
-    {
-        (SilenceDueMs, secondsWindows) = (DueTimes.Never, 0);
-        foreach (var window in windows.All)
-        {
-            if (window is not SecondsWindow seconds) continue;
-            SilenceDueMs = Math.Min(SilenceDueMs, seconds.IdleDueMs ?? DueTimes.Never);
-            secondsWindows++;
-        }
     }
 }

@@ -1,22 +1,16 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Windows;
-
-/// <summary>The result of applying one station event to a window.</summary>
-/// <param name="Changed">True if the window changed, which may trigger modules.</param>
-/// <param name="Rejected">The unusable items or rows. Their indexes are relative to the station event.</param>
-internal readonly record struct WindowChange(bool Changed, IReadOnlyList<RejectedItem> Rejected)
-{
-    /// <summary>True if an exception occurred. All items are then rejected, and the window is unchanged.</summary>
-    public bool IsFault { get; init; }
-}
 
 /// <summary>
 /// The state that one station keeps for one topic, or that a shard keeps for a global topic. A window is a deterministic state machine whose inputs
 /// are bytes and times. Numeric series are stored unboxed in column buffers.
 /// </summary>
+/// <remarks>This class is the whole interface between a station and its windows. A window returns its triggers from <see cref="Receive"/> and
+/// <see cref="Fire"/>, and its due time from <see cref="DueMs"/>.</remarks>
 internal abstract class TopicWindow : INamed
 {
     private InputFragment? shaped;
@@ -68,6 +62,24 @@ internal abstract class TopicWindow : INamed
     /// <summary>The size of the window's data in bytes, for limits and metrics.</summary>
     public abstract long SizeBytes { get; }
 
+    /// <summary>The kind of the window's timer, or null if it has none.</summary>
+    public virtual WindowTimer? TimerKind => null;
+
+    /// <summary>When <see cref="Fire"/> is due if no event arrives, in Unix milliseconds, or <see cref="DueTimes.Never"/>.</summary>
+    public virtual long DueMs => DueTimes.Never;
+
+    /// <summary>True if the window calls modules only for slots that close: see <see cref="ClosedSlot"/>.</summary>
+    public virtual bool HasSlots => false;
+
+    /// <summary>The end of the newest closed period, or null if the window does not close periods.</summary>
+    public virtual long? ClosedPeriodEndMs => null;
+
+    /// <summary>Why the last event changed nothing, although no item was rejected.</summary>
+    public virtual string SkipReason => Context.Times.SkipReason;
+
+    /// <summary>Describes a declared series that the newest data lacks, for diagnostics. Null if nothing is missing.</summary>
+    public virtual string? MissingSeries => null;
+
     /// <summary>Prefetches the window object into the CPU cache before a station event is applied.</summary>
     internal static void Prefetch(TopicWindow window) => Core.Prefetch.Object(window, 2 * 64);
 
@@ -82,24 +94,31 @@ internal abstract class TopicWindow : INamed
     /// <param name="nowMs">The current time, in Unix milliseconds. Future entry times are clamped to it.</param>
     public abstract WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs);
 
-    /// <summary>Calls <see cref="Apply"/>, and rejects all items if it throws.</summary>
-    internal WindowChange ApplyOrReject(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
+    /// <summary>Applies a station event and returns the calls that it triggers. If the window throws, all items are rejected.</summary>
+    public WindowChange Receive(in WindowEvent input, long nowMs)
     {
         try
         {
-            return Apply(items, recordTimeMs, nowMs);
+            return ReceiveCore(input, nowMs);
         }
         catch (Exception cause) when (Topic.Scope == TopicScope.Station || RecordFault.IsDeterministic(cause))
         {
-            return new WindowChange(false, RejectAfter(cause, items)) { IsFault = true };
+            // The warnings concern items that have now been rejected.
+            Context.Times.TakeWarnings();
+            var reason = RecordFault.Of($"apply the item to the window of {Topic.Name}", cause);
+            return new WindowChange(false, RecordFault.RejectAll(input.Items, reason)) { IsFault = true };
         }
     }
 
-    /// <summary>Rejects all items after an exception, and discards the warnings about them.</summary>
-    internal RejectedItem[] RejectAfter(Exception cause, ReadOnlySpan<ReadOnlyMemory<byte>> items)
+    /// <summary>Handles the timer and returns the calls that it triggers.</summary>
+    /// <param name="clockMs">The time up to which the station is known to have been idle. It is not before <see cref="DueMs"/>.</param>
+    public virtual WindowChange Fire(long clockMs) => new(false, []);
+
+    /// <summary>By default, every change by a live record triggers the modules.</summary>
+    protected virtual WindowChange ReceiveCore(in WindowEvent input, long nowMs)
     {
-        Context.Times.TakeWarnings();
-        return RecordFault.RejectAll(items, RecordFault.Of($"apply the item to the window of {Topic.Name}", cause));
+        var change = Apply(input.Items, input.TimestampMs, nowMs);
+        return change with { Triggers = change.Changed && !input.IsWarm };
     }
 
     /// <summary>Drops the data that is older than the topic's TTL. Returns true if anything was dropped.</summary>
@@ -160,6 +179,14 @@ internal abstract class TopicWindow : INamed
     {
         Save(Context.Writer);
         return Context.Writer.Take();
+    }
+
+    /// <summary>Returns the rows that have changed, by their number. Row 0 is the first row, and a null state deletes a row.</summary>
+    public virtual SmallList<(int Number, byte[]? State)> TakeChangedRows()
+    {
+        SmallList<(int, byte[]?)> rows = default;
+        rows.Add((0, IsEmpty ? null : Save()));
+        return rows;
     }
 
     /// <summary>Writes the state back to front.</summary>

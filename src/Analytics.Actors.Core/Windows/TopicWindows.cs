@@ -1,7 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Samples;
@@ -18,8 +17,6 @@ internal static class TopicWindows
     internal static TopicWindow Create(WindowContext context) => context.Topic switch
     {
         { Span: not null } => new SpanWindow(context),
-        { IsDeviceWindow: true, Lookup: not null } => new LookupWindow(context),
-        { IsDeviceWindow: true } => new ChargerWindow(context),
         { Grid.IsSampled: true } => new SampleWindow(context),
         { Shape: ShapeKind.Grid } => new GridWindow(context),
         { Mode: UpdateMode.Second } => new SecondsWindow(context),
@@ -62,12 +59,6 @@ internal static class TopicWindows
             case (SampleWindow sampled, WindowState.KindOneofCase.Sampled):
                 sampled.Restore(saved.Sampled, extraRow);
                 break;
-            case (LookupWindow lookup, WindowState.KindOneofCase.Lookup):
-                lookup.Restore(saved.Lookup);
-                break;
-            case (ChargerWindow charger, WindowState.KindOneofCase.Charger):
-                charger.Restore(saved.Charger);
-                break;
             case (SpanWindow spans, WindowState.KindOneofCase.Spans):
                 spans.Restore(saved.Spans);
                 break;
@@ -75,6 +66,9 @@ internal static class TopicWindows
 
         return window;
     }
+
+    /// <summary>Returns the number of rows that a window of the topic stores.</summary>
+    public static int RowCountOf(TopicConfiguration topic) => topic.Grid is { IsSampled: true } ? 1 + SampleWindow.ExtraRowCount : 1;
 
     private static WindowContext StandaloneContext(TopicConfiguration topic, LocalClock timeZone) => new WindowContexts(timeZone, long.MaxValue).Of(topic);
 }

@@ -80,6 +80,9 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     /// <summary>The fast-path reader that parsed the current item, if the item is a whole record.</summary>
     public FastItemReader? FastReader { get; set; }
 
+    /// <summary>Sets <see cref="FastReader"/> for a span window and for the windows of its spans.</summary>
+    public void ShareFastReader(FastItemReader? reader) => FastReader = SpanEntries.FastReader = reader;
+
     /// <summary>Where the members of an item stand that the plan looks for; false where it is no object.</summary>
     public bool TryLocate(ReadOnlySpan<byte> item, Span<JsonSlice> found) => FastReader?.TryLocate(item, found) == true || Plan.Locator.TryLocate(item, found);
 

@@ -96,7 +96,7 @@ internal sealed class OfflineRunner
 
     /// <summary>Returns the forecast series as the station's window has it now, or null if the window has no data.</summary>
     public MeasuredSeries? Measured(ShardId shard, string station, ForecastConfiguration forecast) =>
-        core.Find(shard)?.Stations.GetValueOrDefault(station)?.FindWindow(forecast.Topic) is { HasInput: true } window
+        core.Find(shard)?.Stations.GetValueOrDefault(station)?.Windows.Find(forecast.Topic) is { HasInput: true } window
             ? window.Shape()?.FindMeasured(forecast.Of)
             : null;
 

@@ -57,7 +57,7 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
     private async Task<string> DescribePendingWorkAsync()
     {
         var shards = await node.Running!.Shards.SelectAsync(shard => (
-            Calls: shard.Stations.Values.Sum(station => station.TriggerCount),
+            Calls: shard.Stations.Values.Sum(station => station.Calls.Count),
             Batches: shard.Batches.Batches.Count + shard.Batches.WaitingRevisions,
             Outputs: shard.Outputs.Outbox.Count,
             Timers: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000))).ConfigureAwait(false);

@@ -231,8 +231,6 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     /// <summary>The process of one demo node, with its last error line and the work that it reported as unfinished.</summary>
     private sealed class NodeProcess : IAsyncDisposable
     {
-        private const string NotFinished = "not finished: ";
-
         private readonly Process process;
         private readonly Lock gate = new();
         private readonly List<string> unfinished = [];
@@ -306,7 +304,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
             lock (gate)
             {
                 if (isError) lastError = line;
-                else if (line.StartsWith(NotFinished, StringComparison.Ordinal)) unfinished.Add(line[NotFinished.Length..]);
+                else if (line.StartsWith(SelfLauncher.NotFinished, StringComparison.Ordinal)) unfinished.Add(line[SelfLauncher.NotFinished.Length..]);
             }
         }
     }

@@ -12,6 +12,9 @@ internal static class SelfLauncher
     /// <summary>The argument of a node that ends with the program that started it.</summary>
     public const string UntilInputEnds = "--until-input-ends";
 
+    /// <summary>The prefix of each output line with which a node reports work that it left unfinished.</summary>
+    public const string NotFinished = "Not finished at shutdown: ";
+
     /// <summary>How it is started with these arguments.</summary>
     public static ProcessStartInfo With(params IEnumerable<string> arguments) => Of(typeof(SelfLauncher).Assembly, arguments);
 

@@ -104,9 +104,11 @@ internal sealed class AnalyticsProcess : IDisposable
     /// <summary>A line for its standard input; the answer is the next line that fits.</summary>
     public Task<string> AskAsync(string line, Predicate<string> isAnswer, TimeSpan limit)
     {
+        var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (gate) waiting.Add((isAnswer, found));
         process.StandardInput.WriteLine(line);
         process.StandardInput.Flush();
-        return LineAsync(isAnswer, limit);
+        return Wait.ForAsync(found.Task, limit, () => $"the response to '{line}' from 'analytics {arguments}', which {State()}");
     }
 
     public void Send(Signal signal) => Signals.Send(process.Id, signal, () => $"'analytics {arguments}' {State()}");

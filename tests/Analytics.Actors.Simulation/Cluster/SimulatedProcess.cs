@@ -129,8 +129,8 @@ internal sealed class SimulatedProcess
                 if (shard.Batches.WaitingRevisions > 0) yield return $"{Name}: shard {shard.Id} has {shard.Batches.WaitingRevisions} revisions to send";
                 if (shard.Handlers.PendingCount > 0) yield return $"{Name}: shard {shard.Id} has {shard.Handlers.PendingCount} handler calls";
                 if (shard.Calls.Stuck.Any()) yield return $"{Name}: shard {shard.Id} has calls past their time";
-                var owed = shard.Stations.Values.Sum(station => station.Queues.Where(queue => queue.Key != Workload.Watch).Sum(queue => queue.Value.Count));
-                if (shard.Stations.Values.Any(station => station.WaitingForSecond.Count > 0))
+                var owed = shard.Stations.Values.Sum(station => station.Calls.Queues.Where(queue => queue.Key != Workload.Watch).Sum(queue => queue.Value.Count));
+                if (shard.Stations.Values.Any(station => station.Slots.All.Count > 0))
                     yield return $"{Name}: shard {shard.Id} waits for seconds to close";
                 if (owed > 0) yield return $"{Name}: shard {shard.Id} owes {owed} calls";
             }

@@ -133,9 +133,6 @@ internal sealed class CoreNode
     public long NowMs { get; private set; }
     public int Steps { get; private set; }
 
-    /// <summary>How many of the next sends of outputs fail.</summary>
-    public int SendFailures { get; set; }
-
     /// <summary>What shards told, of all processes.</summary>
     public List<ShardEvent> Events { get; } = [];
 

@@ -72,7 +72,7 @@ public class DeadLetterTests
         ((string)uploads[1]["batch_id"]!).ShouldBe($"{Group}.replays:c0decafe0123.0.0.0");
         Values(node, "S2").ShouldBe("""["text"]""");
         Values(node, "S1").ShouldBe("[1]");
-        node.Shard.Stations["S2"].NewestTimeMs.ShouldBe(StartMs - 5_000, "the record's own time, not that of the order");
+        node.Shard.Stations["S2"].Windows.NewestTimeMs.ShouldBe(StartMs - 5_000, "the record's own time, not that of the order");
         var row = Rows(node).ShouldHaveSingleItem();
         (row.State, row.ChangedBy, row.ChangedMs).ShouldBe((DeadLetterState.Replayed, "anna", StartMs + 1_000));
         node.Events.OfType<DeadLetterClosed>()

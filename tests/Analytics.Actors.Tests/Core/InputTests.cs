@@ -202,7 +202,7 @@ public class InputTests
         node.Calls.Count.ShouldBe(3);
         node.Calls.Where(call => call.Module == "n" || call.Call.Id.Attempt == 2).ShouldAllBe(call =>
             JsonNode.Parse(call.Call.Input.ToJson(), null, default)!["value"]!.ToJsonString() == """{"deep":[1,2]}""");
-        Encoding.UTF8.GetString(node.Shard.Stations["S1"].Windows[Meters].Shape()!.GetJson("value").Span).ShouldBe("""{"deep":[1,2]}""");
+        Encoding.UTF8.GetString(node.Shard.Stations["S1"].Windows.All[Meters].Shape()!.GetJson("value").Span).ShouldBe("""{"deep":[1,2]}""");
     }
 
     [Fact]

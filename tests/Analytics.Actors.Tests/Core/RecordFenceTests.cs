@@ -32,12 +32,12 @@ public class RecordFenceTests
     {
         var node = new CoreNode(WithTrap(topic, value => value == 666));
         node.Produce("T", """[{"stationId":"A","d":"x","v":1}]""");
-        var before = node.Shard.Stations["A"].Windows["T"].Save();
+        var before = node.Shard.Stations["A"].Windows.All["T"].Save();
         node.Advance(1_000);
 
         var offset = node.Produce("T", """[{"stationId":"A","d":"x","v":2},{"stationId":"A","d":"y","v":666},{"stationId":"B","d":"x","v":3}]""");
 
-        node.Shard.Stations["A"].Windows["T"].Save().ShouldBe(before);
+        node.Shard.Stations["A"].Windows.All["T"].Save().ShouldBe(before);
         node.DeadLetters.Select(letter => ((string)letter["reason"]!, (long)letter["offset"]!, (int)letter["index"]!))
             .ShouldBe([("internal-error", offset, 0), ("internal-error", offset, 1)]);
         ((string)node.DeadLetters[0]["detail"]!).ShouldContain("InvalidOperationException: trap");

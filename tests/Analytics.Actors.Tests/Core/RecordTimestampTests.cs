@@ -73,7 +73,7 @@ public class RecordTimestampTests
         node.Produce(Meters, Values(7, "S1"), timestampMs: timestamp);
         node.DeadLetters.ShouldBeEmpty();
         node.Events.OfType<WarningsRaised>().ShouldHaveSingleItem().Notices.Timestamp.ShouldBe(1);
-        node.Shard.Stations["S1"].NewestTimeMs.ShouldBe(StartMs);
+        node.Shard.Stations["S1"].Windows.NewestTimeMs.ShouldBe(StartMs);
         node.Uploads("m").Count.ShouldBe(1);
     }
 

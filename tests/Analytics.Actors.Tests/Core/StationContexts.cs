@@ -27,6 +27,6 @@ internal static class StationContexts
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
         var progress = new SourceProgress(settings, outputs.Shard, logs, new ShardBacklog(settings, outputs, calls, handlers), 0);
         return new StationContext(
-            pipeline, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
+            settings, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
     }
 }

@@ -63,7 +63,7 @@ public class StationTableTests
             table.Count.ShouldBe(dictionary.Count);
             if (step % 500 > 0) continue;
             table.Values.Order(ById).ShouldBe(dictionary.Values.Order(ById));
-            for (var index = 0; index < table.Count; index++) table.At(index).TableIndex.ShouldBe(index);
+            for (var index = 0; index < table.Count; index++) table.At(index).Entry.TableIndex.ShouldBe(index);
             dictionary.Keys.ShouldAllBe(key => table[key] == dictionary[key]);
         }
     }

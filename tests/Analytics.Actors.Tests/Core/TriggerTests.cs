@@ -152,7 +152,7 @@ public class TriggerTests
         var node = new CoreNode(OneModule("\"trigger\": { \"interval\": \"10s\" }")).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
         node.Advance(1_000_000);
-        node.Shard.Stations["S1"].TriggerCount.ShouldBe(2, "one runs, one waits");
+        node.Shard.Stations["S1"].Calls.Count.ShouldBe(2, "one runs, one waits");
         node.Complete("m", "S1", Result("{}"));
         node.Calls.Count.ShouldBe(2);
     }

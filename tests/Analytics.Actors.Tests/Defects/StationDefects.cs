@@ -88,7 +88,7 @@ public class StationDefects
         Held().ShouldBe(["SCHEDULE-STATION-PARAM"], "what has no limit stays");
 
         IEnumerable<string> Held() =>
-            node.Shard.Stations["1001"].Windows.Where(window => !window.Value.IsEmpty && !window.Key.StartsWith("MODULE", StringComparison.Ordinal))
+            node.Shard.Stations["1001"].Windows.All.Where(window => !window.Value.IsEmpty && !window.Key.StartsWith("MODULE", StringComparison.Ordinal))
             .Select(window => window.Key).Order(StringComparer.Ordinal);
     }
 
@@ -165,7 +165,7 @@ public class StationDefects
         returned.ShouldNotBeNull();
         node.Uploads("m").Single()["stations"]![0]!["value"]!.ToJsonString().ShouldBe(held, "the second attempt has a copy of its own");
         node.Calls.Single(call => call.Module == "n").Input["value"]!.ToJsonString().ShouldBe(held);
-        node.Shard.Stations["S1"].Windows[Meters].Shape()!.ToJsonObject().ShouldBe(Encoding.UTF8.GetBytes($$"""{"value":{{held}}}"""));
+        node.Shard.Stations["S1"].Windows.All[Meters].Shape()!.ToJsonObject().ShouldBe(Encoding.UTF8.GetBytes($$"""{"value":{{held}}}"""));
     }
 
     [Fact]

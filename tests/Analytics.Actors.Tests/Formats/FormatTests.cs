@@ -79,7 +79,7 @@ public class FormatTests
     {
         var window = (SecondsWindow)TopicWindows.Load(Pipeline.Topics["ORDERS"], Pipeline.TimeZone, Bytes("window-seconds"));
         window.LateCount.ShouldBe(1);
-        window.IdleDueMs.ShouldBe(1_763_000_002_600);
+        window.DueMs.ShouldBe(1_763_000_002_600);
         System.Text.Encoding.UTF8.GetString(window.CloseDue(1_763_000_002_600)!.Value.Fragment!.GetJson("car_order").Span).ShouldBe("""[{"no":2},{"no":3}]""");
     }
 
@@ -123,8 +123,8 @@ public class FormatTests
         shard.Batches.Batches.Keys.Single().ShouldBe(new BatchKey("m", "METERS:2:3"));
         shard.Outputs.Outbox.NextSequences.ShouldContain(new KeyValuePair<TopicPartition, long>(new TopicPartition("MODULE-OUTPUT-M", 1), 12));
         var station = shard.Stations["S1"];
-        station.Windows.Keys.ShouldBe(["METERS"]);
-        station.TriggerCount.ShouldBe(2);
+        station.Windows.All.Keys.ShouldBe(["METERS"]);
+        station.Calls.Count.ShouldBe(2);
         var call = shard.Outputs.Calls.ShouldHaveSingleItem();
         call.Id.ShouldBe(new CallId(new ShardId(0), new Epoch(3), 41, 2));
         shard.Calls.BatchOf(call.Id).ShouldBe("METERS:2:3");

@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Storage.Sqlite;
@@ -53,6 +55,16 @@ public partial class LayerTests
     public void Only_the_server_and_its_owner_use_the_host_in_Http() =>
         Repository.Files("src/Analytics.Actors.Node/Http", "*.cs").Where(file => File.ReadAllText(file).Contains(nameof(NodeHost), StringComparison.Ordinal))
             .Select(Path.GetFileName).ShouldBe(["NodeServer.cs", "ServedNode.cs"], ignoreOrder: true);
+
+    [Fact]
+    public void Only_the_windows_folder_names_a_concrete_window_class()
+    {
+        var classes = typeof(TopicWindow).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(TopicWindow)) || type.IsSubclassOf(typeof(DeviceWindow)));
+        var names = new Regex($@"\b({string.Join('|', classes.Select(type => type.Name))})\b");
+        Repository.Files("src", "*.cs").Where(file => names.IsMatch(File.ReadAllText(file))).Select(Repository.Relative)
+            .Where(file => !file.StartsWith("src/Analytics.Actors.Core/Windows/", StringComparison.Ordinal))
+            .ShouldBeEmpty("add a virtual member to TopicWindow or DeviceWindow instead");
+    }
 
     // A folder within another one is a part of it.
     private static bool IsBetweenFolders(string circle) =>

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 using FsCheck;
@@ -33,19 +34,19 @@ public class SecondsWindowTests
     public void A_second_of_silence_closes_the_open_one()
     {
         var window = Create();
-        window.IdleDueMs.ShouldBeNull();
+        window.DueMs.ShouldBe(DueTimes.Never);
         window.CloseDue(long.MaxValue).ShouldBeNull();
         Add(window, 0, "a", nowMs: BaseMs + 10_000);
         Add(window, 200, "b", nowMs: BaseMs + 10_400);
-        window.IdleDueMs.ShouldBe(BaseMs + 11_400);
+        window.DueMs.ShouldBe(BaseMs + 11_400);
         window.CloseDue(BaseMs + 11_399).ShouldBeNull();
         var version = window.Version;
         var closed = window.CloseDue(BaseMs + 11_400).ShouldNotBeNull();
-        closed.Second.ShouldBe(Base);
+        closed.Slot.ShouldBe(Base);
         Serials(closed.Fragment).ShouldBe("ab");
         window.Version.ShouldBeGreaterThan(version);
         window.Shape().ShouldBeSameAs(closed.Fragment);
-        window.IdleDueMs.ShouldBeNull();
+        window.DueMs.ShouldBe(DueTimes.Never);
         window.CloseDue(long.MaxValue).ShouldBeNull();
     }
 
@@ -74,7 +75,7 @@ public class SecondsWindowTests
 
         // None is open: one opens for it, and silence delivers it.
         Describe(Add(window, 2_000, "d", nowMs: BaseMs + 30_000)).ShouldBe("joined 3 late 1");
-        window.IdleDueMs.ShouldBe(BaseMs + 31_000);
+        window.DueMs.ShouldBe(BaseMs + 31_000);
         // What really belongs to that second joins it too.
         Describe(Add(window, 3_000, "e", nowMs: BaseMs + 30_100)).ShouldBe("joined 3");
         Serials(window.CloseDue(BaseMs + 31_100)!.Value.Fragment).ShouldBe("de");
@@ -109,7 +110,7 @@ public class SecondsWindowTests
         change.Rejected.Select(item => item.Reason.Code).ShouldBe(["item-not-object", "item-not-object", "bad-time", "not-json"]);
         change.Joined.ShouldBeEmpty();
         window.IsEmpty.ShouldBeTrue();
-        window.IdleDueMs.ShouldBeNull();
+        window.DueMs.ShouldBe(DueTimes.Never);
     }
 
     [Fact]
@@ -136,7 +137,7 @@ public class SecondsWindowTests
         Add(window, 500, "c", nowMs: BaseMs + 2_500);
         var loaded = (SecondsWindow)TopicWindows.Load(Order, DefaultTopics.Zone, window.Save());
         loaded.Save().ShouldBe(window.Save());
-        loaded.IdleDueMs.ShouldBe(BaseMs + 3_500);
+        loaded.DueMs.ShouldBe(BaseMs + 3_500);
         loaded.LateCount.ShouldBe(1);
         loaded.NewestTimeMs.ShouldBe(BaseMs);
         Serials(loaded.Shape()).ShouldBe("a");
@@ -169,7 +170,7 @@ public class SecondsWindowTests
             }
 
             if (window.CloseDue(nowMs + 1_000) is { } last) Note([last], delivered);
-            window.IdleDueMs.ShouldBeNull();
+            window.DueMs.ShouldBe(DueTimes.Never);
             // Once each, and in the second that was reported when it joined.
             delivered.Count.ShouldBe(joined.Count);
             foreach (var (seconds, serial) in joined) delivered.Count(order => order.Serial == serial && seconds.Contains(order.Second)).ShouldBe(1);
@@ -180,11 +181,11 @@ public class SecondsWindowTests
         }).Check(TestSeed.Config);
     }
 
-    private static void Note(IEnumerable<ClosedSecond> closings, List<(long, string)> delivered)
+    private static void Note(IEnumerable<ClosedSlot> closings, List<(long, string)> delivered)
     {
         foreach (var closed in closings)
             foreach (var order in JsonNode.Parse(closed.Fragment!.GetJson("car_order").Span)!.AsArray())
-                delivered.Add((closed.Second, (string)order!["serial"]!));
+                delivered.Add((closed.Slot, (string)order!["serial"]!));
     }
 
     private static SecondsWindow Create() => (SecondsWindow)DefaultTopics.Window(Order);
@@ -207,7 +208,7 @@ public class SecondsWindowTests
     {
         var closed = change.Closed.Count == 0
             ? ""
-            : "closed " + string.Concat(change.Closed.Select(second => $"{second.Second - Base}:{Serials(second.Fragment)} "));
+            : "closed " + string.Concat(change.Closed.Select(second => $"{second.Slot - Base}:{Serials(second.Fragment)} "));
         return $"{closed}joined {string.Join(' ', change.Joined.Select(second => second - Base))}{(change.Late > 0 ? $" late {change.Late}" : "")}";
     }
 

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Windows.Devices;
 
@@ -9,7 +10,6 @@ namespace Analytics.Actors.Core.Windows.Devices;
 /// </summary>
 internal static class ChargerClock
 {
-    private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs, DayMs = 24 * HourMs;
     private const long ToleranceMs = 5 * MinuteMs, QueueMaxMs = 30 * DayMs, ZoneStepMs = 15 * MinuteMs, PauseMs = 2 * MinuteMs;
 
     // Chargers without a battery-backed clock start at a date such as 1970, 2000 or 2013.

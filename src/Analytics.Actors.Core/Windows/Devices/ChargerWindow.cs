@@ -21,7 +21,6 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     private readonly Charger charger = new(context);
 
     public override bool IsEmpty => State.CallsWithoutResult == 0 && State.Guns.Count == 0;
-    public override long SizeBytes => State.CalculateSize();
 
     public override long DueMs
     {
@@ -76,20 +75,21 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         Finish();
     }
 
-    internal void Restore(ChargerState stored)
+    public override void Restore(WindowState saved)
     {
+        if (saved.Charger is not { } stored) return;
         charger.State = stored;
         foreach (var transaction in stored.Transactions)
             if (transaction.IsLastVolatile) transaction.ClearLastKwh();
     }
 
-    internal override void LimitTimers(long nowMs)
+    public override void LimitTimers(long nowMs)
     {
         foreach (var held in State.Held.Concat(State.Transactions.Select(transaction => transaction.Pending).OfType<HeldItem>()))
             (held.HeldMs, held.GuessMs) = (Math.Min(held.HeldMs, nowMs), Math.Min(held.GuessMs, nowMs + ChargerIntervals.AlignedWaitMs));
     }
 
-    private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Charger = State }.ToByteArray());
+    public override byte[] Save() => new WindowState { Charger = State }.ToByteArray();
 
     private long DueOf(HeldItem held) => Math.Min(held.HeldMs + HoldMs, held.GuessMs == 0 ? long.MaxValue : held.GuessMs);
 

@@ -38,13 +38,19 @@ internal interface IDeviceOutput
     void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin);
 }
 
-/// <summary>
-/// State that belongs to a device instead of a station. A device is an actor like a station, in the shard of its own id, so this state is checkpointed,
-/// passivated and resharded like any window. It never becomes part of a module input.
-/// </summary>
-internal abstract class DeviceWindow(WindowContext context) : TopicWindow(context)
+/// <summary>One stored row of a device's state. See <see cref="DeviceWindows"/>.</summary>
+internal abstract class DeviceWindow(WindowContext context) : INamed
 {
-    public sealed override long? NewestTimeMs => null;
+    public WindowContext Context => context;
+
+    public TopicConfiguration Topic => context.Topic;
+
+    string INamed.Name => Topic.Name;
+
+    /// <summary>True if the window has changed since it was last checkpointed.</summary>
+    public bool IsDirty { get; set; }
+
+    public abstract bool IsEmpty { get; }
 
     /// <summary>When a held item is due, or <see cref="Times.DueTimes.Never"/>.</summary>
     public abstract long DueMs { get; }
@@ -55,12 +61,14 @@ internal abstract class DeviceWindow(WindowContext context) : TopicWindow(contex
     /// <summary>Delivers or rejects the held items that are due.</summary>
     public abstract void TimePassed(IDeviceOutput output, long nowMs);
 
-    public sealed override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs) =>
-        throw new InvalidOperationException($"{Topic.Name} is the window of a device and takes no station events.");
+    /// <summary>Clamps future processing times to the current time, after the clock was set back.</summary>
+    public abstract void LimitTimers(long nowMs);
 
-    public sealed override bool Expire(long nowMs) => false;
+    /// <summary>Serializes the window as a protobuf <see cref="WindowState"/>.</summary>
+    public abstract byte[] Save();
 
-    protected sealed override InputFragment? ShapeCore() => null;
+    /// <summary>Takes the stored state, unless it belongs to another window type.</summary>
+    public abstract void Restore(WindowState saved);
 
     /// <summary>Returns a copy of a JSON object with another field in front.</summary>
     public static byte[] WithField(ReadOnlySpan<byte> field, ReadOnlySpan<byte> item) =>

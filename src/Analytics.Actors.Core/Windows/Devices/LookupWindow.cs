@@ -32,7 +32,6 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     private long checkedMs, heldBytes;
 
     public override bool IsEmpty => state.Assignments.Count + state.Held.Count + state.Routes.Count + state.Listed.Count == 0;
-    public override long SizeBytes => state.CalculateSize();
 
     public override long DueMs => state.Held is not [var oldest, ..] ? DueTimes.Never
         : Math.Min(oldest.HeldMs + Lookup.HoldMs, Lookup.Entries is null ? DueTimes.Never : Math.Max(checkedMs, oldest.HeldMs) + TableCheckMs);
@@ -97,15 +96,20 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
             RejectOldest($"The item waited for {DurationText.Of(Lookup.HoldMs)}", output);
     }
 
-    internal void Restore(LookupState stored) => (state, heldBytes) = (stored, stored.Held.Sum(held => (long)held.Item.Length));
+    public override void Restore(WindowState saved)
+    {
+        if (saved.Lookup is not { } stored) return;
+        state = stored;
+        heldBytes = stored.Held.Sum(held => (long)held.Item.Length);
+    }
 
-    internal override void LimitTimers(long nowMs)
+    public override void LimitTimers(long nowMs)
     {
         checkedMs = Math.Min(checkedMs, nowMs);
         foreach (var held in state.Held) held.HeldMs = Math.Min(held.HeldMs, nowMs);
     }
 
-    private protected override void Save(StateWriter writer) => writer.Raw(new WindowState { Lookup = state }.ToByteArray());
+    public override byte[] Save() => new WindowState { Lookup = state }.ToByteArray();
 
     // Records with the same key are in order, even if the clock of their producer goes back. A replayed dead letter keeps its place in the history.
     private long StartOf(string key, in ItemOrigin origin, string device)

@@ -1,12 +1,11 @@
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>Warns if a grid without a <c>kind</c> receives several samples per period, because it keeps only the newest sample.</summary>
 internal static class ExtraSamples
 {
-    private const long MinuteMs = 60_000;
-
     // A row within this fraction of the end of its period may belong to the next period. See GridPlacement.
     private const long EarlyPart = 60;
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 
@@ -11,8 +12,6 @@ namespace Analytics.Actors.Core.Windows.Grids;
 /// </summary>
 internal readonly struct GridPlacement
 {
-    private const long MinuteMs = 60_000;
-
     // A row is early by less than this part of a period. What is sent each minute is never that of an hour.
     private const long EarlyPart = 60;
 

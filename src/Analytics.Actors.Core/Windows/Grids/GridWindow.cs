@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+using System.Globalization;
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
@@ -53,6 +55,15 @@ internal sealed class GridWindow : TopicWindow
         {
             Context.Rows.Clear();
         }
+    }
+
+    protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
+    {
+        var change = base.ReceiveCore(input, nowMs);
+        if (Topic.Scope == TopicScope.Global) return change;
+        WarnBeyondCapacity(input.Siblings);
+        WarnMissingSeries();
+        return change;
     }
 
     private WindowChange ApplyRows(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
@@ -312,15 +323,11 @@ internal sealed class GridWindow : TopicWindow
         static bool IsJump(double value, double before) => before > 0 && value / before is >= JumpFrom and <= JumpTo;
     }
 
-    /// <summary>The largest number of the newest period.</summary>
-    internal double NewestLargest => grid is null ? 0
-        : grid.Keyed.Concat(grid.Single).Max(column => column is null ? 0 : column.Largest(grid.Count - 1, 1));
-
     /// <summary>
     /// Describes a series that has no number in the newest period although another series has one, and the value that replaces it. Also describes a
     /// key list that no row has. Null if nothing is missing.
     /// </summary>
-    internal string? MissingSeries
+    public override string? MissingSeries
     {
         get
         {
@@ -344,10 +351,33 @@ internal sealed class GridWindow : TopicWindow
     /// Warns about a missing series once for all stations, because some platforms never send it. A grid without keys causes no warning, because some
     /// platforms report an idle station that way.
     /// </summary>
-    internal void WarnMissingSeries()
+    private void WarnMissingSeries()
     {
         if (grid is { Keys.Length: > 0 } && MissingSeries is { } lacking && Context.ReportedMissing.Add(lacking)) Context.Times.Warn().MissingSeries = lacking;
     }
+
+    // Power far above the capacity of the station's grid connection is probably in another unit.
+    private void WarnBeyondCapacity(NamedItems<TopicWindow> siblings)
+    {
+        const double Factor = 30;
+        if (grid is null) return;
+        foreach (var window in siblings.All)
+        {
+            if (!window.Context.Plan.HasCapacity) continue;
+            var power = LargestOfNewestPeriod(grid);
+            if (power < Factor) return;
+            if (window.TryShape() is not { } known || !known.Names.Contains(WindowPlan.Capacity)) continue;
+            if (!Utf8Parser.TryParse(known.GetJson(WindowPlan.Capacity).Span, out double capacity, out _) || capacity <= 0) continue;
+            if (power < capacity * Factor) return;
+            ref var warnings = ref Context.Times.Warn();
+            warnings.OtherUnit++;
+            warnings.UnitHint = string.Create(CultureInfo.InvariantCulture, $"{power:0.###}, but {WindowPlan.Capacity} is {capacity:0.###}");
+            return;
+        }
+    }
+
+    private static double LargestOfNewestPeriod(GridColumns columns) =>
+        columns.Keyed.Concat(columns.Single).Max(column => column?.Largest(columns.Count - 1, 1) ?? 0);
 
     private void WarnEmptyRows(int count)
     {

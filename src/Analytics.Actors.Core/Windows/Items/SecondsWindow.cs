@@ -1,23 +1,18 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows.Items;
 
-/// <summary>A second of event time that has closed. Its charging orders are delivered exactly once.</summary>
-/// <param name="Second">The second in Unix time.</param>
-/// <param name="Fragment">The orders, or null if the caller did not request them.</param>
-/// <param name="IsWarm">True if all orders are from warm records, so that no module is called.</param>
-internal readonly record struct ClosedSecond(long Second, InputFragment? Fragment, bool IsWarm = false);
-
 /// <summary>The result of adding a station event to a <see cref="SecondsWindow"/>.</summary>
-/// <param name="Closed">The seconds that closed, in closing order.</param>
+/// <param name="Closed">The seconds that closed, in closing order. A second whose orders are all from warm records is omitted.</param>
 /// <param name="Joined">The distinct seconds that received items, in ascending order. Some of them may have closed too.</param>
 /// <param name="Late">The number of items that joined a later second because their own second was already delivered.</param>
 /// <param name="Rejected">The unusable items. Their indexes are relative to the station event.</param>
-internal readonly record struct SecondsChange(SmallList<ClosedSecond> Closed, SmallList<long> Joined, int Late, IReadOnlyList<RejectedItem> Rejected);
+internal readonly record struct SecondsChange(SmallList<ClosedSlot> Closed, SmallList<long> Joined, int Late, IReadOnlyList<RejectedItem> Rejected);
 
 /// <summary>
 /// A window that groups charging orders by the second of their event time. One second is open at a time. It closes when an order of a later second
@@ -31,6 +26,8 @@ internal sealed class SecondsWindow : TopicWindow
 
     // The time of items that are rejected: they sort before all others.
     private const long None = long.MinValue + 999;
+
+    private static readonly WindowTimer CloseTimer = new("order-second", WaitsForSources: false);
 
     private Second open;
     private Second closed;
@@ -47,8 +44,13 @@ internal sealed class SecondsWindow : TopicWindow
     /// <summary>Orders that came after their second had been delivered, since the window exists.</summary>
     public long LateCount { get; private set; }
 
-    /// <summary>When the open second closes for inactivity, in Unix milliseconds. Null if no second is open.</summary>
-    public long? IdleDueMs => open.IsEmpty ? null : lastArrivalMs + IdleMs;
+    public override WindowTimer TimerKind => CloseTimer;
+
+    public override long DueMs => open.IsEmpty ? DueTimes.Never : lastArrivalMs + IdleMs;
+
+    public override bool HasSlots => true;
+
+    public override string SkipReason => "invalid: the record contains no charging order for the station";
 
     /// <summary>A second has been delivered and is not past its ttl.</summary>
     public bool HasClosedSecond => !closed.IsEmpty;
@@ -61,6 +63,8 @@ internal sealed class SecondsWindow : TopicWindow
     public override long? NewestTimeMs => closed.IsEmpty ? null : closed.NewestTimeMs;
 
     public override long SizeBytes => open.Size + closed.Size;
+
+    private bool HasReaders => !Context.ExecutionPlan.IsEmpty;
 
     /// <summary>Adds a part's items, the older seconds among them first. All items are read before the window changes.</summary>
     /// <param name="items">Each one JSON value. What is kept of them is copied.</param>
@@ -98,7 +102,7 @@ internal sealed class SecondsWindow : TopicWindow
         if (selected is not null) items = selected;
         if (accepted == 0) return new SecondsChange(default, default, 0, rejected ?? (IReadOnlyList<RejectedItem>)[]);
         lastArrivalMs = nowMs;
-        var closings = default(SmallList<ClosedSecond>);
+        var closings = default(SmallList<ClosedSlot>);
         var joined = default(SmallList<long>);
         var late = 0;
         var order = OrderOf(times);
@@ -129,20 +133,25 @@ internal sealed class SecondsWindow : TopicWindow
         }
 
         LateCount += late;
-        if (closings.Count > 0) MarkChanged();
         return new SecondsChange(closings, joined.Count > 1 ? Sorted(joined) : joined, late, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    /// <summary>Closes the open second where its silence is over; null where nothing closes.</summary>
-    /// <param name="delivers">Somebody wants its orders.</param>
-    public ClosedSecond? CloseDue(long nowMs, bool delivers = true)
+    /// <summary>Closes the open second if its timer is due. Returns null if no second with a live order closes.</summary>
+    /// <param name="delivers">True if a module reads the orders.</param>
+    public ClosedSlot? CloseDue(long nowMs, bool delivers = true)
     {
-        if (open.IsEmpty || nowMs < IdleDueMs) return null;
-        var closings = default(SmallList<ClosedSecond>);
+        if (open.IsEmpty || nowMs < DueMs) return null;
+        var closings = default(SmallList<ClosedSlot>);
         Deliver(open, delivers, ref closings);
         open = default;
-        MarkChanged();
-        return closings[0];
+        return closings.Count > 0 ? closings[0] : null;
+    }
+
+    public override WindowChange Fire(long clockMs)
+    {
+        var closings = default(SmallList<ClosedSlot>);
+        if (CloseDue(clockMs, HasReaders) is { } second) closings.Add(second);
+        return new WindowChange(true, []) { Closed = closings };
     }
 
     /// <summary>As <see cref="Add"/>, for those who do not need to know which second closed.</summary>
@@ -184,6 +193,13 @@ internal sealed class SecondsWindow : TopicWindow
         MarkChanged();
     }
 
+    protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
+    {
+        var change = Add(input.Items, input.TimestampMs, nowMs, HasReaders, input.IsWarm);
+        if (change.Joined.Count == 0) return new WindowChange(false, change.Rejected);
+        return new WindowChange(true, change.Rejected) { Closed = change.Closed, LastSlot = change.Joined[^1], LateCount = change.Late };
+    }
+
     protected override InputFragment? ShapeCore() => closed.IsEmpty ? null : delivered ??= new OrdersFragment(Context.FieldNames, closed.Orders.Share());
 
     private byte[] SelectFields(ReadOnlyMemory<byte> order)
@@ -193,7 +209,7 @@ internal sealed class SecondsWindow : TopicWindow
         return json.ToArray();
     }
 
-    private long AddSecond(long number, bool isLate, in ItemGroup run, bool delivers, ref SmallList<ClosedSecond> closings)
+    private long AddSecond(long number, bool isLate, in ItemGroup run, bool delivers, ref SmallList<ClosedSlot> closings)
     {
         if (isLate)
         {
@@ -225,13 +241,15 @@ internal sealed class SecondsWindow : TopicWindow
         return number;
     }
 
-    private void Deliver(in Second second, bool delivers, ref SmallList<ClosedSecond> closings)
+    private void Deliver(in Second second, bool delivers, ref SmallList<ClosedSlot> closings)
     {
         closed.Orders.Release(Context.Pool);
         (closed, delivered) = (second, null);
         lastDelivered = second.Number;
-        if (delivers && !second.IsWarm) delivered = new OrdersFragment(Context.FieldNames, closed.Orders.Share());
-        closings.Add(new ClosedSecond(second.Number, delivered, second.IsWarm));
+        MarkChanged();
+        if (second.IsWarm) return;
+        if (delivers) delivered = new OrdersFragment(Context.FieldNames, closed.Orders.Share());
+        closings.Add(new ClosedSlot(second.Number, delivered));
     }
 
     /// <summary>The items' places by second, and within one as they arrived; null where they are in that order.</summary>

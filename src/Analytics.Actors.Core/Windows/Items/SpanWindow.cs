@@ -21,9 +21,6 @@ internal sealed class SpanWindow : TopicWindow
     /// <summary>Late entries wait this long for others, to be corrected together, ms.</summary>
     public const long CorrectionGatherMs = 1_000;
 
-    /// <summary>How long a station must be idle before its watermark advances, in milliseconds. The delay allows for records in transit.</summary>
-    public const long IdleMs = 5_000;
-
     // The state of a station without spans is dropped after this much inactivity.
     private const long IdleRetentionMs = 24 * 3_600_000;
 
@@ -43,12 +40,6 @@ internal sealed class SpanWindow : TopicWindow
 
     private SpanConfiguration Configuration => Topic.Span!;
 
-    /// <summary>Looks up the station's window for another topic of the same module. The function returns null if there is none.</summary>
-    public Func<string, TopicWindow?>? FindSibling { get; set; }
-
-    /// <summary>True if the items of the next <see cref="Apply(ReadOnlySpan{ReadOnlyMemory{byte}}, long, long)"/> are from a warm record.</summary>
-    public bool ReceivesWarm { get; set; }
-
     public override bool IsEmpty => newestMs == long.MinValue;
 
     public override long? NewestTimeMs => IsEmpty ? null : newestMs;
@@ -60,13 +51,13 @@ internal sealed class SpanWindow : TopicWindow
         oldestEndMs < long.MaxValue && spans.Find(static span => span.ClosedMs is null) is { } span ? (span.StartMs, span.EndMs) : null;
 
     /// <summary>The span that is to be corrected first, and when.</summary>
-    public (long StartMs, long EndMs, long DueMs)? Correction =>
+    public DueSpan? Correction =>
         correctionDueMs < long.MaxValue && spans.Find(span => span.CorrectionDueMs == correctionDueMs) is { } span
-        ? (span.StartMs, span.EndMs, correctionDueMs)
+        ? new DueSpan(span.StartMs, span.EndMs, correctionDueMs)
         : null;
 
     /// <summary>Returns when the watermark reaches this time if no entry arrives, or <see cref="long.MinValue"/> if an entry has reached it.</summary>
-    public long ReachesAtMs(long timeMs) => timeMs <= newestMs ? long.MinValue : arrivedMs + IdleMs + (timeMs - newestMs);
+    public long ReachesAtMs(long timeMs) => timeMs <= newestMs ? long.MinValue : arrivedMs + WindowTimer.IdleDelayMs + (timeMs - newestMs);
 
     /// <summary>True if the span has an entry that is not from a warm record. The module is called only for such spans.</summary>
     public bool HasLiveEntries(long startMs) => Find(startMs) is { IsWarm: false } span && span.StartMs == startMs;
@@ -83,19 +74,23 @@ internal sealed class SpanWindow : TopicWindow
         return (span.Entries, span.Revision);
     }
 
-    /// <summary>Only what comes for a span that is over is rejected: what is wrong with an item, the topic's own window tells.</summary>
-    public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
+    public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs) =>
+        ReceiveCore(new WindowEvent(items, recordTimeMs), nowMs);
+
+    /// <summary>Rejects only late entries, because the topic's own window reports invalid items. The triggers come from <see cref="SpanSet"/>.</summary>
+    protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
     {
+        var items = input.Items;
         List<RejectedItem>? rejected = null;
         var changed = false;
         var entries = Context.SpanEntries;
-        Context.Times.Begin(recordTimeMs, nowMs);
+        Context.Times.Begin(input.TimestampMs, nowMs);
         for (var i = 0; i < items.Length; i++)
         {
             Rejection? reason;
             try
             {
-                changed |= Apply(items.Slice(i, 1), recordTimeMs, nowMs, out reason);
+                changed |= AddItem(input, i, nowMs, out reason);
             }
             catch (Exception cause)
             {
@@ -112,16 +107,17 @@ internal sealed class SpanWindow : TopicWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    private bool Apply(ReadOnlySpan<ReadOnlyMemory<byte>> item, long recordTimeMs, long nowMs, out Rejection? reason)
+    private bool AddItem(in WindowEvent input, int index, long nowMs, out Rejection? reason)
     {
+        var item = input.Items.Slice(index, 1);
         reason = null;
         if (TimeOf(item[0].Span) is not { } timeMs) return false;
         var span = Find(timeMs);
         var isNew = span is null;
-        span ??= Open(timeMs);
+        span ??= Open(timeMs, input.Siblings);
         if (span is null)
         {
-            if (!ReceivesWarm) reason = TooLate(timeMs);
+            if (!input.IsWarm) reason = TooLate(timeMs);
             return false;
         }
 
@@ -130,8 +126,8 @@ internal sealed class SpanWindow : TopicWindow
         try
         {
             // History corrects no result. The topic's own window has the entry.
-            if ((ReceivesWarm && span.ClosedMs is not null) || !span.Entries.Apply(item, recordTimeMs, nowMs).Changed) return false;
-            span.IsWarm = ReceivesWarm && (isNew || span.IsWarm);
+            if ((input.IsWarm && span.ClosedMs is not null) || !span.Entries.Apply(item, input.TimestampMs, nowMs).Changed) return false;
+            span.IsWarm = input.IsWarm && (isNew || span.IsWarm);
             isNew = false;
         }
         finally
@@ -221,7 +217,7 @@ internal sealed class SpanWindow : TopicWindow
     }
 
     // The span of a time: that of the module's other topics, else what those beside it leave of its period. Null: it is over, and not corrected.
-    private Bucket? Open(long timeMs)
+    private Bucket? Open(long timeMs, NamedItems<TopicWindow> siblings)
     {
         var startMs = Context.Times.Clock.StartOfPeriod(timeMs, Configuration.LengthMs);
         var endMs = EndOf(startMs);
@@ -229,7 +225,9 @@ internal sealed class SpanWindow : TopicWindow
         Bucket? nextOver = null;
         for (var topic = -1; topic < Topic.SpanSiblings.Count; topic++)
         {
-            if ((topic < 0 ? this : FindSibling?.Invoke(Topic.SpanSiblings[topic])) is not SpanWindow window) continue;
+            TopicWindow? sibling = this;
+            if (topic >= 0 && !siblings.TryGetValue(Topic.SpanSiblings[topic], out sibling)) continue;
+            var window = (SpanWindow)sibling;
             (untilMs, fromMs) = (Math.Max(untilMs, window.closedUntilMs), Math.Max(fromMs, window.keptFromMs));
             if (window.Find(timeMs) is { } same) return Add(same.StartMs, same.EndMs, default, same.ClosedMs);
             foreach (var span in window.spans)

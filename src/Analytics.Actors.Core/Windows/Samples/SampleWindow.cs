@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
@@ -23,6 +22,11 @@ internal sealed class SampleWindow : TopicWindow
 
     private const long Never = long.MinValue;
 
+    private static readonly WindowTimer CloseTimer = new("period", WaitsForSources: true);
+
+    private static readonly Rejection TooManySamples = new("too-many-samples", FormattableString.Invariant(
+        $"The station has reached the limit of {SamplesMax:N0} samples within \"lateness\". Reduce \"lateness\", or send fewer samples."));
+
     private readonly SampleJournal journal = new();
     private SampleSet samples;
     private Periods periods;
@@ -31,6 +35,9 @@ internal sealed class SampleWindow : TopicWindow
 
     // A late sample has changed a closed period since the last period closed.
     private bool isCorrected;
+
+    // The newest sample is from a warm record, and no live sample has arrived since. The timer then calls no module.
+    private bool isWarm;
 
     // For a grid with a counter, the time between the newest sample and the previous sample of its key. It is at most one period.
     private int intervalSeconds;
@@ -47,11 +54,11 @@ internal sealed class SampleWindow : TopicWindow
     /// <summary>True if the input has a period that a sample belongs to.</summary>
     public override bool HasInput => !IsEmpty && (Topic.IncludesOpenPeriod || oldestMs < closedUntilMs);
 
-    /// <summary>The end of the newest closed period.</summary>
-    public long ClosedUntilMs => closedUntilMs;
+    public override long? ClosedPeriodEndMs => closedUntilMs;
 
-    /// <summary>True if the newest sample is from a warm record and no live sample has arrived since. The idle timer then calls no module.</summary>
-    public bool IsWarm { get; set; }
+    public override WindowTimer TimerKind => CloseTimer;
+
+    public override long DueMs => IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : arrivedMs + WindowTimer.IdleDelayMs + IdleWaitMs;
 
     private SampleLayout Layout => Context.Samples.Buffers.Layout;
 
@@ -76,13 +83,24 @@ internal sealed class SampleWindow : TopicWindow
         Context.Times.Begin(recordTimeMs, nowMs);
         List<RejectedItem>? rejected = null;
         // All items of a record are judged by the watermark before it, so that a record can hold a long history in any order.
-        var (horizonMs, isChanged) = (IsEmpty ? Never : newestMs - Topic.LatenessMs, false);
+        var horizonMs = IsEmpty ? Never : newestMs - Topic.LatenessMs;
         if (samples.Count >= SamplesMax) Settle();
         var isFull = samples.Count >= SamplesMax;
+        var isChanged = false;
+        var reader = Context.Samples;
         for (var index = 0; index < items.Length; index++)
         {
-            var reason = Context.Samples.Read(items[index].Span, recordTimeMs, isFirst: index == 0) ?? Check(Context.Samples, horizonMs)
-                ?? (isFull && !Context.Samples.IsHandover ? Refuse(Context.Samples, nowMs, ref isChanged) : Add(Context.Samples, nowMs, ref isChanged));
+            var reason = reader.Read(items[index].Span, recordTimeMs, isFirst: index == 0) ?? Check(reader, horizonMs);
+            if (reason is null && isFull && !reader.IsHandover)
+            {
+                isChanged |= AdvanceWatermark(reader, nowMs);
+                if (reader.Keys.Count > 0) reason = TooManySamples;
+            }
+            else if (reason is null)
+            {
+                for (var sample = 0; sample < reader.Keys.Count; sample++) isChanged |= Add(reader, sample, nowMs);
+            }
+
             if (reason is { } why) (rejected ??= []).Add(new RejectedItem(index, why, items[index]));
         }
 
@@ -95,26 +113,35 @@ internal sealed class SampleWindow : TopicWindow
         return new WindowChange(isChanged, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    /// <summary>When the next period closes if no sample arrives, or <see cref="DueTimes.Never"/>.</summary>
-    public long CloseDueMs => IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : arrivedMs + SpanWindow.IdleMs + IdleWaitMs;
-
-    /// <summary>Closes the periods that are due because the station has been idle until this time.</summary>
-    public void CloseIdle(long idleUntilMs) => CloseUntil(Math.Min(ClosableUntilMs, newestMs + idleUntilMs - arrivedMs - SpanWindow.IdleMs));
+    public override WindowChange Fire(long clockMs)
+    {
+        var idleMs = clockMs - arrivedMs - WindowTimer.IdleDelayMs;
+        CloseUntil(Math.Min(ClosableUntilMs, newestMs + idleMs));
+        return new WindowChange(true, []) { Triggers = HasInput && !isWarm };
+    }
 
     public override bool Expire(long nowMs)
     {
         if (IsEmpty || !(nowMs - newestMs > Topic.TtlMs)) return false;
-        (samples, newestMs, oldestMs, closedUntilMs, reported) = (new SampleSet(Context.Samples.Buffers), Never, long.MaxValue, Never, []);
+        samples = new SampleSet(Context.Samples.Buffers);
+        newestMs = Never;
+        oldestMs = long.MaxValue;
+        closedUntilMs = Never;
+        reported = [];
         journal.RequireSnapshot();
         MarkChanged();
         return true;
     }
 
-    /// <summary>Returns the rows that have changed, by their number. Row 0 is the first row, and a null state deletes a row.</summary>
-    public IEnumerable<(int Number, byte[]? State)> TakeChangedRows()
+    public override SmallList<(int Number, byte[]? State)> TakeChangedRows()
     {
-        if (IsEmpty) return Enumerable.Range(0, 1 + ExtraRowCount).Select(number => (number, (byte[]?)null));
-        List<(int, byte[]?)> rows = [];
+        SmallList<(int, byte[]?)> rows = default;
+        if (IsEmpty)
+        {
+            for (var number = 0; number <= ExtraRowCount; number++) rows.Add((number, null));
+            return rows;
+        }
+
         if (journal.NeedsSnapshot)
         {
             journal.Restart(periods.Floor(newestMs));
@@ -132,9 +159,14 @@ internal sealed class SampleWindow : TopicWindow
     /// <param name="extraRow">Returns the extra row with a number, or null.</param>
     internal void Restore(SampledState state, Func<int, byte[]?>? extraRow)
     {
-        (newestMs, arrivedMs, oldestMs, reported) = (state.NewestMs, state.ArrivedMs, state.NewestMs + state.OldestMs, [.. state.Reported]);
-        (closedUntilMs, isCorrected, intervalSeconds) = (periods.Floor(state.NewestMs + state.ClosedUntilMs), state.Corrected, state.IntervalSeconds);
-        IsWarm = state.Warm;
+        newestMs = state.NewestMs;
+        arrivedMs = state.ArrivedMs;
+        oldestMs = state.NewestMs + state.OldestMs;
+        closedUntilMs = periods.Floor(state.NewestMs + state.ClosedUntilMs);
+        reported = [.. state.Reported];
+        isCorrected = state.Corrected;
+        intervalSeconds = state.IntervalSeconds;
+        isWarm = state.Warm;
         if ((state.Snapshot ?? (extraRow?.Invoke(ExtraRowCount) is { } row ? SampleSnapshot.Parser.ParseFrom(row) : null)) is not { } snapshot) return;
         var levels = Enumerable.Range(0, SampleJournal.LevelCount).Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
         samples.Restore(snapshot, levels, journal, periods);
@@ -144,6 +176,17 @@ internal sealed class SampleWindow : TopicWindow
     }
 
     internal override void LimitTimers(long nowMs) => arrivedMs = Math.Min(arrivedMs, nowMs);
+
+    protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
+    {
+        var closedBeforeMs = closedUntilMs;
+        var newestBeforeMs = newestMs;
+        var change = Apply(input.Items, input.TimestampMs, nowMs);
+        if (!change.Changed) return change;
+        isWarm = input.IsWarm && (isWarm || newestMs != newestBeforeMs);
+        var isDue = !Topic.TriggersOnPeriod || closedUntilMs != closedBeforeMs;
+        return change with { Triggers = isDue && HasInput && !input.IsWarm };
+    }
 
     protected override InputFragment? ShapeCore() => HasInput ? FragmentOf(Compute(new long[Aggregator.AnomalyKinds])) : null;
 
@@ -155,49 +198,65 @@ internal sealed class SampleWindow : TopicWindow
     private long IdleWaitMs => NextEndMs > newestMs ? Math.Max(NextEndMs - newestMs, intervalSeconds * 1_100L) : NextEndMs - newestMs;
 
     // A refused sample still advances the watermark. Otherwise no sample would ever leave a full window.
-    private Rejection? Refuse(SampleReader read, long nowMs, ref bool isChanged)
+    private bool AdvanceWatermark(SampleReader reader, long nowMs)
     {
-        for (var index = 0; index < read.Keys.Count; index++)
-        {
-            var reachMs = read.Buffers.ReachOf(read.Samples[index], read.Samples.ValuesOf(index));
-            if (reachMs > newestMs) (newestMs, arrivedMs, isChanged) = (reachMs, nowMs, true);
-        }
-
-        return read.Keys.Count == 0 ? null : new Rejection("too-many-samples", FormattableString.Invariant(
-            $"The station has reached the limit of {SamplesMax:N0} samples within \"lateness\". Reduce \"lateness\", or send fewer samples."));
+        var beforeMs = newestMs;
+        for (var index = 0; index < reader.Keys.Count; index++)
+            AdvanceWatermark(reader.Buffers.ReachOf(reader.Samples[index], reader.Samples.ValuesOf(index)), nowMs);
+        return newestMs != beforeMs;
     }
 
-    private Rejection? Add(SampleReader read, long nowMs, ref bool isChanged)
+    private void AdvanceWatermark(long timeMs, long nowMs)
     {
-        for (var index = 0; index < read.Keys.Count; index++)
-        {
-            var (key, sample) = (read.Keys[index], read.Samples[index]);
-            var values = read.Samples.ValuesOf(index);
-            sample = samples.Inherit(sample, values);
-            // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples.
-            if (read.IsHandover) sample = sample with { TimeMs = Math.Max(sample.TimeMs, samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never) };
-            var reachMs = read.Buffers.ReachOf(sample, values);
-            // The end of an entry can be far ahead of the samples, and must not make them late.
-            if (sample.Phase == SamplePhase.Suspend)
-            {
-                if (IsEmpty) continue;
-                reachMs = Math.Min(reachMs, newestMs);
-            }
+        if (timeMs <= newestMs) return;
+        newestMs = timeMs;
+        arrivedMs = nowMs;
+    }
 
-            if (!read.IsHandover && Context.Times.IsTooOld(reachMs)) continue;
-            if (reachMs > newestMs && Layout.HasCounter) intervalSeconds = SecondsSincePrevious(key, reachMs);
-            if (samples.Add(key, sample, values)) journal.Add(key, sample, values, read.Buffers);
-            // An outdated version moves the watermark as it would have done if it had arrived first.
-            else if (reachMs <= newestMs && sample.TimeMs >= oldestMs) continue;
-            (oldestMs, isChanged) = (Math.Min(oldestMs, sample.TimeMs), true);
-            if (reachMs > newestMs) (newestMs, arrivedMs) = (reachMs, nowMs);
-            if (isCorrected || sample.TimeMs > closedUntilMs) continue;
-            // The watermark had stopped at the last closed period, and resumes from there.
-            if (closedUntilMs >= ClosableUntilMs) arrivedMs = Math.Max(arrivedMs, nowMs - Math.Max(0, closedUntilMs - newestMs));
-            isCorrected = true;
+    // Adds one sample of the item that the reader holds. Returns true if the window has changed.
+    private bool Add(SampleReader reader, int index, long nowMs)
+    {
+        var key = reader.Keys[index];
+        var values = reader.Samples.ValuesOf(index);
+        var sample = samples.Inherit(reader.Samples[index], values);
+        if (reader.IsHandover) sample = AfterSettled(key, sample);
+
+        var reachMs = reader.Buffers.ReachOf(sample, values);
+        if (sample.Phase == SamplePhase.Suspend)
+        {
+            // The end of an entry can be far ahead of the samples, and must not make them late.
+            if (IsEmpty) return false;
+            reachMs = Math.Min(reachMs, newestMs);
         }
 
-        return null;
+        if (!reader.IsHandover && Context.Times.IsTooOld(reachMs)) return false;
+        var isNewest = reachMs > newestMs;
+        if (isNewest && Layout.HasCounter) intervalSeconds = SecondsSincePrevious(key, reachMs);
+
+        var isStored = samples.Add(key, sample, values);
+        if (isStored) journal.Add(key, sample, values, reader.Buffers);
+
+        // An outdated version moves the watermark and the oldest time as it would have done if it had arrived first.
+        if (!isStored && !isNewest && sample.TimeMs >= oldestMs) return false;
+        oldestMs = Math.Min(oldestMs, sample.TimeMs);
+        AdvanceWatermark(reachMs, nowMs);
+        if (sample.TimeMs <= closedUntilMs) MarkCorrected(nowMs);
+        return true;
+    }
+
+    // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples.
+    private Sample AfterSettled(string key, Sample sample)
+    {
+        var earliestMs = samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never;
+        return sample with { TimeMs = Math.Max(sample.TimeMs, earliestMs) };
+    }
+
+    private void MarkCorrected(long nowMs)
+    {
+        if (isCorrected) return;
+        // The watermark had stopped at the last closed period, and resumes from there.
+        if (closedUntilMs >= ClosableUntilMs) arrivedMs = Math.Max(arrivedMs, nowMs - Math.Max(0, closedUntilMs - newestMs));
+        isCorrected = true;
     }
 
     private int SecondsSincePrevious(string key, long timeMs) =>
@@ -281,7 +340,7 @@ internal sealed class SampleWindow : TopicWindow
         {
             NewestMs = newestMs, ArrivedMs = arrivedMs, ClosedUntilMs = closedUntilMs - newestMs, OldestMs = oldestMs - newestMs, Reported = { reported },
             Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected, IntervalSeconds = intervalSeconds,
-            Warm = IsWarm,
+            Warm = isWarm,
         },
     }.ToByteArray();
 }

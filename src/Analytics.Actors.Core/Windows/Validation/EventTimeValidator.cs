@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Windows.Validation;
 
@@ -9,8 +10,6 @@ namespace Analytics.Actors.Core.Windows.Validation;
 /// </summary>
 internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long aheadMaxMs)
 {
-    private const long HourMs = 3_600_000;
-
     private long recordMs, nowMs;
     private long? beforeMs;
 

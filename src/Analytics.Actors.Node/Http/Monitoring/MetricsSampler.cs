@@ -62,7 +62,7 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
         {
             metrics.ShardOwned(id, epoch);
             var (stations, bytes) = await shards.AskShard(id, shard => shard is not null
-                ? ((int)shard.StationCount, shard.Stations.Values.SelectMany(station => station.Windows.Values).Concat(shard.Globals.Values)
+                ? ((int)shard.StationCount, shard.Stations.Values.SelectMany(station => station.Windows.All.Values).Concat(shard.Globals.Values)
                     .GroupBy(window => window.Topic.Name)
                     .ToDictionary(topic => topic.Key, topic => topic.Sum(window => window.SizeBytes), StringComparer.Ordinal))
                 : (0, [])).WaitAsync(ending).ConfigureAwait(false);

@@ -48,8 +48,8 @@ internal static class OutcomeViews
             answer => answer.AtMs, answer => answer.Call?.TookUs ?? 0).Take(limit).Select(answer =>
         {
             if (answer.Outcome != Outcome.Result || !shard.Stations.TryGetValue(answer.Station, out var station)) return (answer, null, default);
-            var window = pipeline.Modules.TryGetValue(answer.Module, out var configured) ? station.FindWindow(configured.OutputTopic) : null;
-            var last = station.Queues.TryGetValue(answer.Module, out var queue) ? queue.LastResult : default;
+            var window = pipeline.Modules.TryGetValue(answer.Module, out var configured) ? station.Windows.Find(configured.OutputTopic) : null;
+            var last = station.Calls.Queues.TryGetValue(answer.Module, out var queue) ? queue.LastResult : default;
             return (answer, window is null ? null : StationViews.Capture(window).Fragment, last);
         }),
     ];

@@ -8,24 +8,21 @@ using Analytics.Actors.Core.Windows.Devices;
 
 namespace Analytics.Actors.Node.Http.Stations;
 
-/// <summary>The state of a device in one lookup.</summary>
-/// <param name="Station">The station that the device belongs to, or null if the device has no entry.</param>
-/// <param name="HeldItems">The number of items that wait for an entry.</param>
-internal sealed record DeviceEntry(string Lookup, string? Station, int HeldItems);
-
 /// <summary>Captures and describes the lookup entries of a device. Its windows are internal, and never appear as topics.</summary>
 internal static class DeviceViews
 {
-    /// <summary>Captures the entries of a device from its windows.</summary>
-    public static List<DeviceEntry> Capture(string id, IEnumerable<TopicWindow> windows) =>
-        [.. windows.OfType<LookupWindow>().Select(window => new DeviceEntry(window.Topic.Lookup!.Name, window.StationAt(id, long.MaxValue), window.HeldCount))];
-
     /// <summary>Loads the entries of a device from its stored rows.</summary>
-    public static List<DeviceEntry> Load(PipelineConfiguration pipeline, string id, IReadOnlyList<EntityState> rows) => Capture(id,
-        from topic in pipeline.DeviceWindows.Values
-        from row in rows
-        where topic.Lookup is not null && row.Kind == EntityKind.Window && row.Key == StationRows.BeforeWindowsOf(id) + topic.Name
-        select TopicWindows.Load(topic, pipeline.TimeZone, row.State));
+    public static List<DeviceEntry> Load(PipelineConfiguration pipeline, string id, IReadOnlyList<EntityState> rows)
+    {
+        var device = new DeviceWindows(new WindowContexts(pipeline.TimeZone, long.MaxValue));
+        foreach (var topic in pipeline.DeviceWindows.Values)
+        {
+            var key = StationRows.WindowKey(id, topic.Name);
+            if (rows.FirstOrDefault(row => row.Kind == EntityKind.Window && row.Key == key) is { State: { } state }) device.Restore(topic, state);
+        }
+
+        return device.EntriesOf(id);
+    }
 
     /// <summary>Returns all entries of an id. An entry of a fixed table needs no window, so it comes from the pipeline.</summary>
     public static List<DeviceEntry> EntriesOf(PipelineConfiguration pipeline, CapturedStation captured) =>

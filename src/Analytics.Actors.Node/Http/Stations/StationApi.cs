@@ -192,7 +192,7 @@ internal static class StationApi
     private static async Task ScanAsync(IShardAccess node, ShardId shard, Filter filter, IEnumerable<string> inMemory, Func<StationLine, bool> take)
     {
         var areAllInMemory = await NodeApi.AskShardAsync(
-            node, shard, found => found is null || found.StationCount <= found.Stations.Values.Count(station => station.IsCounted));
+            node, shard, found => found is null || found.StationCount <= found.Stations.Values.Count(station => station.Entry.IsCounted));
         if (areAllInMemory) return;
         var known = inMemory.ToHashSet(StringComparer.Ordinal);
         await ReadStoredAsync(node, shard, filter, line => !(line.Topics > 0 && filter.Takes(line.Id) && !known.Contains(line.Id)) || take(line));

@@ -35,7 +35,7 @@ internal sealed record CapturedWindow(string Topic, bool IsEmpty, long Bytes, lo
     /// <summary>Whether the last record was skipped and changed nothing.</summary>
     public bool IsSkipped { get; init; }
 
-    /// <summary>See <see cref="GridWindow.MissingSeries"/>.</summary>
+    /// <summary>See <see cref="TopicWindow.MissingSeries"/>.</summary>
     public string? Lacking { get; init; }
 
     /// <summary>For a grid of samples whose first period has not closed, that period. Null for all other windows.</summary>
@@ -108,8 +108,8 @@ internal static class StationViews
         ? shard.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
             .OrderBy(station => station.Id, StringComparer.Ordinal).Take(most)
             .Select(station => new StationLine(
-                station.Id, shard.Id.Value, station.Windows.Count(window => window.Value is { IsEmpty: false } and not DeviceWindow), station.NewestTimeMs,
-                station.TriggerCount, station.IsPaused, true)).ToList()
+                station.Id, shard.Id.Value, station.Windows.All.Values.Count(window => !window.IsEmpty), station.Windows.NewestTimeMs,
+                station.Calls.Count, station.IsPaused, true)).ToList()
         : [];
 
     /// <summary>Stations that are not in memory, from the rows of their windows.</summary>
@@ -142,15 +142,15 @@ internal static class StationViews
     {
         if (shard is null || !shard.Stations.TryGetValue(id, out var station) || station.IsEmpty) return null;
         return new CapturedStation(
-            id, shard.Id, shard.Epoch, true, station.IsPaused, station.OpenCalls, shard.Outputs.Recent.Of(id, OutcomesShown),
-            [.. station.Windows.Values.Where(window => window is not DeviceWindow).Select(Capture)], Globals(shard))
+            id, shard.Id, shard.Epoch, true, station.IsPaused, OpenCall.Of(station.Calls.Queues), shard.Outputs.Recent.Of(id, OutcomesShown),
+            [.. station.Windows.All.Values.Select(Capture)], Globals(shard))
         {
             IsDeviceOnly = station.IsDeviceOnly,
-            DeviceEntries = DeviceViews.Capture(id, station.Windows.Values),
-            Clock = station.Clock,
+            DeviceEntries = station.Device?.EntriesOf(id) ?? [],
+            Clock = station.Windows.Clock,
             Scores = ScoresOf(station.Forecasts),
             States = [.. station.States?.All ?? []],
-            Results = [.. station.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
+            Results = [.. station.Calls.Queues.Values.Where(queue => !queue.LastResult.IsEmpty).Select(queue => (queue.Name, queue.LastResult))],
         };
     }
 
@@ -337,10 +337,10 @@ internal static class StationViews
         return module.RequiresAny && missing.Count < module.RequiredTopics.Count ? [] : missing;
     }
 
-    private static OpenPeriod FirstPeriodOf(SampleWindow window)
+    private static OpenPeriod FirstPeriodOf(TopicWindow window, long closedMs)
     {
-        var (periods, dueMs) = (new Periods(window.Context.Axis), window.CloseDueMs);
-        return new OpenPeriod(periods.StartOf(periods.IndexOf(window.ClosedUntilMs) + 1), dueMs == DueTimes.Never ? null : dueMs);
+        var periods = new Periods(window.Context.Axis);
+        return new OpenPeriod(periods.StartOf(periods.IndexOf(closedMs) + 1), window.DueMs == DueTimes.Never ? null : window.DueMs);
     }
 
     private static double? Age(long? thenMs, long nowMs) => thenMs is { } then ? Math.Max(0, nowMs - then) / 1000.0 : null;
@@ -354,8 +354,8 @@ internal static class StationViews
         {
             ArrivedMs = window.LastRecordMs > 0 ? window.LastRecordMs : null,
             IsSkipped = window.WasLastSkipped,
-            Lacking = (window as GridWindow)?.MissingSeries,
-            FirstPeriod = window is SampleWindow { IsEmpty: false, HasInput: false } sampled ? FirstPeriodOf(sampled) : null,
+            Lacking = window.MissingSeries,
+            FirstPeriod = window is { IsEmpty: false, HasInput: false, ClosedPeriodEndMs: { } closedMs } ? FirstPeriodOf(window, closedMs) : null,
         };
         try
         {

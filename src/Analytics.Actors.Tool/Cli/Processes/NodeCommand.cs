@@ -6,6 +6,7 @@ using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Logging;
 using Analytics.Actors.Node.Tuning;
 using Analytics.Actors.Storage;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Processes;
 
@@ -80,7 +81,7 @@ internal static class NodeCommand
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using (stop.Register(() => stopped.TrySetResult())) await Task.WhenAny(stopped.Task, node.Failure, node.Ending).ConfigureAwait(false);
         var unfinished = await node.StopAsync().ConfigureAwait(false);
-        foreach (var line in unfinished) await output.WriteLineAsync($"Not finished at shutdown: {line}").ConfigureAwait(false);
+        foreach (var line in unfinished) await output.WriteLineAsync(SelfLauncher.NotFinished + line).ConfigureAwait(false);
         if (node.Ending is { IsCompleted: true, Result: var end })
         {
             await (end.IsFailure ? error : output).WriteLineAsync(end.Reason).ConfigureAwait(false);

@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Windows.Devices;
 using Google.Protobuf;
 
-namespace Analytics.Actors.Core.Stations;
+namespace Analytics.Actors.Core.Stations.Devices;
 
 /// <summary>
 /// Collects the items that a device sends to stations or to other devices. The items of one record for one station form one station event, so that each

@@ -1,8 +1,7 @@
 using System.Collections;
 using System.Diagnostics.CodeAnalysis;
-using Analytics.Actors.Core.Windows;
 
-namespace Analytics.Actors.Core.Stations;
+namespace Analytics.Actors.Core.Windows;
 
 /// <summary>
 /// A compact map of a few named items, in insertion order. A node may hold a million stations, so an empty map allocates nothing and any other map

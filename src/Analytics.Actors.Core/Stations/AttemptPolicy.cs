@@ -1,0 +1,53 @@
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
+
+namespace Analytics.Actors.Core.Stations;
+
+/// <summary>Counts the attempts of a module or batch handler call, and decides whether the call is retried, runs alone or fails.</summary>
+/// <remarks>Invariant: an attempt that has begun and has not returned an error counts as a process crash after recovery, unless it was interrupted.</remarks>
+internal static class AttemptPolicy
+{
+    private const int DoublingsMax = 10;
+
+    /// <summary>Returns the reason to fail a call that has crashed the process even when it ran alone, or null if the call may run.</summary>
+    public static string? CrashFailureOf(ModuleConfiguration module, Trigger trigger) =>
+        trigger.Crashes > CrashesBeforeIsolation(module) ? $"the process terminated {trigger.Crashes} times during this call" : null;
+
+    /// <summary>Returns true if the next attempt must run alone and has to wait for its turn. The register then starts the call later.</summary>
+    public static bool TryAwaitIsolation(CallRegister register, ModuleConfiguration module, Trigger trigger)
+    {
+        if (trigger.Crashes < CrashesBeforeIsolation(module) || register.MayRunIsolated(trigger)) return false;
+        register.AwaitIsolation(trigger);
+        return true;
+    }
+
+    public static void Begin(CallRegister register, ModuleConfiguration module, Trigger trigger, ModuleInput input, long nowMs)
+    {
+        trigger.Attempts++;
+        trigger.BeganMs = nowMs;
+        register.Begin(module, trigger, input);
+    }
+
+    /// <summary>Schedules another attempt after an error. Returns false if the outcome is final.</summary>
+    public static bool TryScheduleRetry(ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, long nowMs)
+    {
+        if (outcome.Kind != CallOutcomeKind.Error || trigger.Attempts > module.Retries) return false;
+        trigger.Failures++;
+        trigger.RetryDueMs = nowMs + RetryDelayMs(module, trigger);
+        return true;
+    }
+
+    /// <summary>Takes back the running attempt for a graceful stop.</summary>
+    public static void Interrupt(Trigger trigger) => trigger.Attempts--;
+
+    /// <summary>Limits the retry delay to its own duration from the current time, in case the clock was set back.</summary>
+    public static void LimitRetryDelay(ModuleConfiguration module, Trigger trigger, long nowMs)
+    {
+        if (trigger.RetryDueMs > 0) trigger.RetryDueMs = Math.Min(trigger.RetryDueMs, nowMs + RetryDelayMs(module, trigger));
+    }
+
+    private static long RetryDelayMs(ModuleConfiguration module, Trigger trigger) => module.RetryDelayMs << Math.Min(trigger.Attempts - 1, DoublingsMax);
+
+    // After this many process crashes, a call has one attempt left and runs alone. Only a crash during that attempt proves that the call is the cause.
+    private static int CrashesBeforeIsolation(ModuleConfiguration module) => Math.Max(1, module.Retries);
+}
