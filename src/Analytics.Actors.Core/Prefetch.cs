@@ -16,14 +16,14 @@ internal static unsafe class Prefetch
     // Later bytes are read sequentially, so the hardware prefetcher loads them.
     private const int BytesMax = 4 * LineBytes;
 
-    /// <summary>The line in which this stands.</summary>
+    /// <summary>Prefetches the cache line that contains the variable.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Line<T>(ref readonly T place)
     {
         if (Sse.IsSupported) Sse.Prefetch0(Unsafe.AsPointer(ref Unsafe.AsRef(in place)));
     }
 
-    /// <summary>The first lines of these bytes.</summary>
+    /// <summary>Prefetches the first cache lines of the bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Bytes(ReadOnlySpan<byte> bytes)
     {
@@ -32,7 +32,7 @@ internal static unsafe class Prefetch
             Sse.Prefetch0(Unsafe.AsPointer(ref Unsafe.Add(ref MemoryMarshal.GetReference(bytes), at)));
     }
 
-    /// <summary>The first lines of an object.</summary>
+    /// <summary>Prefetches the first cache lines of an object.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static void Object(object at, int bytes)
     {

@@ -11,7 +11,7 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>See <see cref="TopicAdmin.ForbiddenAsync"/>.</summary>
+    /// <summary>Returns the denied operations on the topics. See <see cref="TopicAdmin.ForbiddenAsync"/>.</summary>
     public async Task<IReadOnlyList<string>> OfTopicsAsync(IReadOnlyCollection<string> topics, bool isRead)
     {
         IReadOnlyList<TopicDescription> described;
@@ -27,7 +27,7 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
         }
         catch (KafkaException)
         {
-            // An embedded broker does not know the question. Whoever is away will be met by the work itself.
+            // An embedded broker does not support this request. If a broker is unreachable, later operations report that.
             return [];
         }
 
@@ -49,7 +49,7 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
         }
         catch (DescribeConsumerGroupsException refused)
         {
-            // One that is not there is no fault.
+            // A group that does not exist is not an error.
             return refused.Results.ConsumerGroupDescriptions.Any(description => description.Error.Code == ErrorCode.GroupAuthorizationFailed);
         }
         catch (KafkaException failed)

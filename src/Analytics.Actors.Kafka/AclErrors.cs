@@ -11,7 +11,7 @@ internal sealed class AclErrors
 {
     private readonly ConcurrentDictionary<string, string> missing = new(StringComparer.Ordinal);
 
-    /// <summary>A partition, topic or group by its name, with the refusal.</summary>
+    /// <summary>The authorization error for each partition, topic or group, by name.</summary>
     public IReadOnlyDictionary<string, string> All => missing;
 
     internal bool HasAny => !missing.IsEmpty;

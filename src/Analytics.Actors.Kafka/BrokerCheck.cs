@@ -8,7 +8,7 @@ namespace Analytics.Actors.Kafka;
 /// <summary>How an endpoint responds to a Kafka client that uses neither TLS nor SASL.</summary>
 internal enum BrokerProbeResult
 {
-    /// <summary>It answers questions about the cluster.</summary>
+    /// <summary>The endpoint responds to metadata requests.</summary>
     Open,
 
     /// <summary>The endpoint requires a TLS handshake.</summary>
@@ -17,13 +17,13 @@ internal enum BrokerProbeResult
     /// <summary>The endpoint speaks the Kafka protocol, but closes the connection without SASL authentication.</summary>
     RequiresSasl,
 
-    /// <summary>It takes the connection, and says nothing or breaks it off.</summary>
+    /// <summary>The endpoint accepts the connection, but does not respond or closes it.</summary>
     Silent,
 
-    /// <summary>It says something else than a broker does.</summary>
+    /// <summary>The endpoint responds, but not with the Kafka protocol.</summary>
     Other,
 
-    /// <summary>There is no connection.</summary>
+    /// <summary>The connection cannot be established.</summary>
     Unreachable,
 }
 
@@ -37,14 +37,14 @@ internal static class BrokerCheck
     private const byte TlsAlert = 21, TlsVersion = 3;
     private const int ResponseBytesMax = 16 * 1024 * 1024;
 
-    // Three steps at most, one after the other, for each broker at the same time.
+    // Brokers are probed in parallel, each in at most three sequential steps.
     private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>Returns where one of the brokers can be used without TLS and login.</summary>
-    /// <param name="bootstrapServers">host:port, comma-separated.</param>
-    /// <param name="remedy">What to do where TLS or a login is wanted; null: such brokers cannot be used.</param>
+    /// <summary>Verifies that at least one broker can be used without TLS and authentication.</summary>
+    /// <param name="bootstrapServers">Comma-separated host:port pairs.</param>
+    /// <param name="remedy">The advice for a broker that requires TLS or authentication. Null if the caller does not support such brokers.</param>
     /// <param name="stepLimit">The timeout of each step of the diagnosis, or null for the default.</param>
-    /// <exception cref="BrokerUnavailableException">None can; the message names each and what it wants.</exception>
+    /// <exception cref="BrokerUnavailableException">No broker can be used. The message describes the most informative failure.</exception>
     public static async Task RequireOpenAsync(
         string bootstrapServers, CancellationToken cancellation = default, string? remedy = null, TimeSpan? stepLimit = null)
     {
@@ -53,12 +53,12 @@ internal static class BrokerCheck
         var found = await Task.WhenAll(addresses.Select(address => ProbeAsync(address.Host, address.Port, stepLimit ?? StepLimit, cancellation)))
             .ConfigureAwait(false);
         if (found.Any(one => one.Answer == BrokerProbeResult.Open)) return;
-        // What one of several says is worth more than that others are away.
+        // A broker that responds explains more than an unreachable one. The enum is sorted accordingly.
         var told = found.Zip(addresses).OrderBy(one => one.First.Answer).First();
         throw new BrokerUnavailableException(Describe($"{told.Second.Host}:{told.Second.Port}", told.First.Answer, told.First.Detail, remedy));
     }
 
-    /// <summary>The addresses of a list; null where one of them is none.</summary>
+    /// <summary>Parses a broker list. Returns null if the list is empty or contains an invalid address.</summary>
     public static IReadOnlyList<(string Host, int Port)>? Addresses(string bootstrapServers)
     {
         List<(string, int)> addresses = [];
@@ -74,7 +74,7 @@ internal static class BrokerCheck
         return addresses.Count == 0 ? null : addresses;
     }
 
-    /// <summary>The line for people.</summary>
+    /// <summary>Formats a probe result as a message for users.</summary>
     public static string Describe(string address, BrokerProbeResult answer, string detail = "", string? remedy = null) => answer switch
     {
         BrokerProbeResult.RequiresTls when remedy is not null => $"The broker at {address} requires TLS: {remedy}",
@@ -130,7 +130,7 @@ internal static class BrokerCheck
         }
         catch (IOException)
         {
-            // It broke the connection off.
+            // The server closed the connection.
             return (BrokerProbeResult.Silent, "");
         }
     }
@@ -142,7 +142,7 @@ internal static class BrokerCheck
         if (await ReadResponseAsync(stream, 1, limit).ConfigureAwait(false) is not BrokerProbeResult.Open and var answer) return answer;
         try
         {
-            // Of no topic.
+            // Request the metadata for an empty topic list.
             await stream.WriteAsync(BuildRequest(Metadata, 1, 2, [0, 0, 0, 0]), limit).ConfigureAwait(false);
             return await ReadResponseAsync(stream, 2, limit).ConfigureAwait(false) == BrokerProbeResult.Open
                 ? BrokerProbeResult.Open : BrokerProbeResult.RequiresSasl;
@@ -156,7 +156,7 @@ internal static class BrokerCheck
     private static async Task<BrokerProbeResult> ProbeTlsAsync(string host, NetworkStream stream, CancellationToken limit)
     {
         var hasCertificate = false;
-        // Whose certificate it is does not matter: nothing follows.
+        // Any certificate is accepted, because no data is sent after the handshake.
         await using var tls = new SslStream(stream, leaveInnerStreamOpen: true, (_, _, _, _) => hasCertificate = true);
         try
         {
@@ -165,7 +165,7 @@ internal static class BrokerCheck
         }
         catch (AuthenticationException refused)
         {
-            // It speaks TLS, and does not like ours or wants a certificate of us; without such a reason it is no TLS that it speaks.
+            // A certificate or an inner exception shows that the server uses TLS but rejected the handshake. Otherwise it uses another protocol.
             return hasCertificate || refused.InnerException is not null ? BrokerProbeResult.RequiresTls : BrokerProbeResult.Other;
         }
         catch (IOException) when (hasCertificate)

@@ -13,8 +13,8 @@ internal static class ClientConversions
 
     public static CorePartition ToCore(this TopicPartition partition) => new(partition.Topic, partition.Partition.Value);
 
-    /// <summary>A consumer of raw bytes whose log and errors go to the logger.</summary>
-    /// <param name="log">Takes the log instead.</param>
+    /// <summary>Creates a consumer of raw bytes that sends its log and errors to the logger.</summary>
+    /// <param name="log">Receives the log messages instead of the logger, if set.</param>
     public static IConsumer<byte[]?, byte[]?> NewConsumer(
         Dictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<LogMessage>? log = null)
     {
@@ -23,14 +23,14 @@ internal static class ClientConversions
             .SetKeyDeserializer(Bytes)
             .SetValueDeserializer(Bytes)
             .SetLogHandler((_, message) => (log ?? logger.Native)(message))
-            // Fatal ones also end the consumer's loop; the others say that brokers are away, which the client retries.
+            // A fatal error also ends the poll loop. Other errors report unreachable brokers, and the client retries.
             .SetErrorHandler((_, error) => logger.Warning(error.Reason))
             .Build();
         tokens?.Attach(consumer.Handle, logger);
         return consumer;
     }
 
-    /// <summary>The end of a partition's log as of the last fetch; null where there was none.</summary>
+    /// <summary>Returns a partition's high watermark as of the last fetch, or null if there has been no fetch.</summary>
     public static long? KnownHighWatermark(this IConsumer<byte[]?, byte[]?> consumer, CorePartition partition)
     {
         try

@@ -33,7 +33,7 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
 
     public void Native(Confluent.Kafka.LogMessage message) => Native((int)message.Level, message.Facility, message.Message);
 
-    /// <summary>librdkafka's levels are syslog's: 0 to 3 are errors, 4 a warning, 5 and 6 information, 7 debug.</summary>
+    /// <summary>Logs a librdkafka message. Its levels follow syslog: 0 to 3 are errors, 4 is a warning, 5 and 6 are information, and 7 is debug.</summary>
     public void Native(int syslogLevel, string facility, string message)
     {
         var level = syslogLevel switch

@@ -20,7 +20,7 @@ internal sealed class ConsumerLoop
     private volatile bool stopping;
     private volatile bool ended;
 
-    /// <summary>The consumer belongs to the loop from here on: its end closes and disposes it.</summary>
+    /// <summary>Takes ownership of the consumer. The loop closes and disposes the consumer when it ends.</summary>
     public ConsumerLoop(IConsumer<byte[]?, byte[]?> consumer, IConsumerLoopOwner owner, ClientLogger logger)
     {
         this.consumer = consumer;
@@ -30,14 +30,14 @@ internal sealed class ConsumerLoop
         thread = new Thread(Run) { IsBackground = true, Name = $"kafka-{logger.Client}" };
     }
 
-    /// <summary>Ends when the loop was stopped; faulted where it ended by itself.</summary>
+    /// <summary>A task that completes when the loop has been stopped, and faults if the loop has failed.</summary>
     public Task Completion => completion.Task;
 
     public void Start() => thread.Start();
 
     /// <summary>
-    /// Runs a command on the loop's thread, after all that were posted before it. The task tells that it was run, or
-    /// why it failed; a failure is logged too, so that nobody has to look.
+    /// Runs a command on the poll thread, after all commands that were posted earlier. The task reports success or failure. A failure is also logged, so
+    /// callers need not await the task.
     /// </summary>
     public Task Post(string what, Action command)
     {
@@ -62,17 +62,17 @@ internal sealed class ConsumerLoop
             }
         });
         messages.Wake();
-        // After the end nobody else empties the queue.
+        // After the loop has ended, no other thread drains the queue.
         if (ended) RunCommands();
         return done.Task;
     }
 
-    /// <summary>Stops polling and closes. Idempotent.</summary>
+    /// <summary>Stops polling and closes the consumer. This method is idempotent.</summary>
     public Task StopAsync()
     {
         stopping = true;
         messages.Wake();
-        // A fault was told by Completion; stopping what already ended is no second failure.
+        // Completion already reports a fault, so stopping a failed loop does not throw again.
         return completion.Task.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
     }
 

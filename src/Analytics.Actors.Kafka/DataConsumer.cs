@@ -8,13 +8,13 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 internal interface IRecordSink
 {
-    /// <summary>The records belong to the sink, which gives them back.</summary>
+    /// <summary>Receives a run of records. The sink owns the run and must release it.</summary>
     void OnRecords(RecordRun records);
 
-    /// <summary>It takes all headers of records: see <see cref="RecordRun.Headers"/>.</summary>
+    /// <summary>True if the sink needs all record headers. See <see cref="RecordRun.Headers"/>.</summary>
     bool WantsHeaders => false;
 
-    /// <summary>It takes the trace contexts of records.</summary>
+    /// <summary>True if the sink needs the trace contexts of records.</summary>
     bool WantsTraces => false;
 
     /// <summary>The partition has been read up to this offset, and no record exists between the last delivered record and this offset.</summary>
@@ -22,7 +22,7 @@ internal interface IRecordSink
     {
     }
 
-    /// <summary>The position is outside the partition's log (trimmed, or recreated). The partition is no longer assigned.</summary>
+    /// <summary>Reports that the position is outside the partition's log, which was trimmed or re-created. The partition is unassigned.</summary>
     void OnOutOfRange(TopicPartition partition, long position);
 
     /// <summary>Whether the sink can move the partition between an eager and a paced consumer. See <see cref="OnHandover"/>.</summary>
@@ -61,7 +61,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     // Each move repeats a fetch, so a partition stays with the paced consumer through short gaps between bursts.
     private const long CalmMs = 5_000;
 
-    // How long paused partitions may fill the buffer of a paced consumer while another partition needs the room.
+    // How long paused partitions may fill the buffer of a paced consumer while another partition needs the space.
     private const long StarvedMs = 1_000;
 
     // librdkafka checks a held partition every few milliseconds, which costs more than fetching its records again after a long pause.

@@ -49,7 +49,7 @@ internal sealed unsafe class FetchGate : IDisposable
         Plug();
     }
 
-    /// <summary>Since when a partition has been waiting for room in the buffer, or null if none is waiting.</summary>
+    /// <summary>Since when a partition has been waiting for space in the buffer, or null if none is waiting.</summary>
     public long? StarvedSinceMs { get; private set; }
 
     /// <summary>Closes a partition that librdkafka has just been assigned. An earlier unassignment has removed its forwarding.</summary>

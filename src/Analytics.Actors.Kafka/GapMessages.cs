@@ -5,7 +5,7 @@ namespace Analytics.Actors.Kafka;
 /// <summary>Formats the messages that explain why offsets of a source partition were skipped.</summary>
 internal static class GapMessages
 {
-    /// <summary>How the reason begins where an operator set a position.</summary>
+    /// <summary>The prefix of the reason when an operator has set the position.</summary>
     public const string SetBy = "set to ";
 
     public static string Explain(GapReason reason, LogRange log) => reason switch

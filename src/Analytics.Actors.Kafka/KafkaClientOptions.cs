@@ -10,7 +10,7 @@ internal sealed record KafkaClientOptions
 {
     private static readonly IReadOnlyDictionary<string, string> None = new Dictionary<string, string>();
 
-    /// <summary>Room on top of a record's own bytes for the batch that carries it, in a topic's max.message.bytes.</summary>
+    /// <summary>The allowance for the enclosing record batch, which a topic's max.message.bytes needs in addition to the record size.</summary>
     private const int BatchOverheadBytes = 64 * 1024;
 
     private const string FetchWait = "fetch.wait.max.ms";
@@ -22,45 +22,45 @@ internal sealed record KafkaClientOptions
     /// <summary>The default of the broker option socket.request.max.bytes. Brokers reject larger requests.</summary>
     public const int DefaultRequestBytesMax = 100 * 1024 * 1024;
 
-    /// <summary>host:port, comma-separated.</summary>
+    /// <summary>The broker addresses, as comma-separated host:port pairs.</summary>
     public required string BootstrapServers { get; init; }
 
     public const string DefaultClientId = "analytics";
 
-    /// <summary>Prefix of the client ids that brokers show; the client's role is appended.</summary>
+    /// <summary>The prefix of the client ids that brokers show. The client's role is appended.</summary>
     public string ClientId { get; init; } = DefaultClientId;
 
-    /// <summary>Largest record (key, value and headers) that is sent or read, in bytes.</summary>
+    /// <summary>The maximum size of a produced or consumed record in bytes, including key, value and headers.</summary>
     public int MaxRecordBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Most that one consumer holds of records that were fetched but not yet handed over, in KB.</summary>
+    /// <summary>The maximum size of the fetched but undelivered records of one consumer, in KB.</summary>
     public int ConsumerQueueKilobytesMax { get; init; } = 64 * 1024;
 
-    /// <summary>librdkafka options of all clients (TLS, SASL).</summary>
+    /// <summary>The librdkafka options for all clients, such as TLS and SASL.</summary>
     public IReadOnlyDictionary<string, string> Common { get; init; } = None;
 
-    /// <summary>librdkafka options of consumers.</summary>
+    /// <summary>The librdkafka options for consumers.</summary>
     public IReadOnlyDictionary<string, string> Consumer { get; init; } = None;
 
-    /// <summary>librdkafka options of producers.</summary>
+    /// <summary>The librdkafka options for producers.</summary>
     public IReadOnlyDictionary<string, string> Producer { get; init; } = None;
 
-    /// <summary>Options of Confluent's client of a schema registry; empty where there is none.</summary>
+    /// <summary>The options for Confluent's schema registry client. Empty if no registry is used.</summary>
     public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = None;
 
     /// <summary>Supplies the SASL OAUTHBEARER tokens of all clients; null if librdkafka authenticates by its own options.</summary>
     public BrokerTokens? Tokens { get; init; }
 
-    /// <summary>Producers send fewer bytes than they were given.</summary>
+    /// <summary>True if producers compress their records.</summary>
     internal bool IsCompressing => ((string[])["compression.type", "compression.codec"])
         .Any(name => (Producer.GetValueOrDefault(name) ?? Common.GetValueOrDefault(name)) is { } codec && codec != "none");
 
-    /// <summary>max.message.bytes of the internal topics: the largest record in a batch of its own.</summary>
+    /// <summary>The max.message.bytes of internal topics, which fits a batch that holds only the largest record.</summary>
     internal int TopicMessageBytesMax => checked(MaxRecordBytes + BatchOverheadBytes);
 
     /// <summary>
-    /// Options for an embedded broker: it answers an empty fetch only after the whole of fetch.wait.max.ms, also when a
-    /// record arrives meanwhile, so that wait is the latency.
+    /// Returns options for an embedded broker. That broker responds to an empty fetch only after the full fetch.wait.max.ms, even if a record arrives
+    /// earlier, so the wait determines the latency.
     /// </summary>
     public static KafkaClientOptions ForEmbeddedBroker(string bootstrapServers) =>
         new KafkaClientOptions { BootstrapServers = bootstrapServers }.WithShortFetchWait();
@@ -70,9 +70,7 @@ internal sealed record KafkaClientOptions
         ? this
         : this with { Consumer = new Dictionary<string, string>(Consumer) { [FetchWait] = "5" } };
 
-    /// <summary>
-    /// What is wrong with the options: one message per key, with its value and what would be right. Empty: all is well.
-    /// </summary>
+    /// <summary>Validates the options. Returns one message per invalid key, with its value and the fix.</summary>
     public IReadOnlyList<string> Problems()
     {
         var problems = new List<string>();
@@ -145,11 +143,12 @@ internal sealed record KafkaClientOptions
                 ["heartbeat.interval.ms"] = "1000",
                 ["topic.metadata.refresh.interval.ms"] = "10000",
                 ["fetch.error.backoff.ms"] = "100",
-                // How long fetching rests after the client's queue was full.
+                // How long fetching pauses after the client's queue was full.
                 ["fetch.queue.backoff.ms"] = "2",
-                // Shared fetches: one partition's backlog must not fill a whole response, or other topics starve.
+                // Partitions share fetch requests. One partition's backlog must not fill a whole response, or other topics starve.
                 ["max.partition.fetch.bytes"] = "262144",
-                // The limit of the queue's bytes counts values alone, and a record takes 300 more there: of small ones it would let in a million.
+                // The queue's byte limit counts only values, but each record takes 300 more bytes. Without a count limit, a million small records would
+                // fit.
                 ["queued.min.messages"] = "250000",
             },
             Consumer);
@@ -168,7 +167,7 @@ internal sealed record KafkaClientOptions
         return config;
     }
 
-    /// <summary>A consumer that assigns by hand or only asks for offsets: it never joins a group.</summary>
+    /// <summary>Returns the configuration of a consumer that assigns partitions manually or only queries offsets. It never joins a group.</summary>
     internal Dictionary<string, string> ForReader(string role, string group)
     {
         var config = ForConsumer(role, group);
@@ -192,14 +191,13 @@ internal sealed record KafkaClientOptions
             new()
             {
                 ["linger.ms"] = "0",
-                // Whoever asks for a topic by name would have the brokers make one that was deleted, with their default number of partitions,
-                // before the operator does.
+                // Otherwise a metadata request would auto-create a deleted topic with the default partition count, before the operator can re-create it.
                 ["allow.auto.create.topics"] = "false",
-                // A topic that was made anew, or has more partitions by now, is written to after so long.
+                // The producer detects a re-created topic or added partitions within this interval.
                 ["topic.metadata.refresh.interval.ms"] = "5000",
-                // One that brokers do not know might be about to come; messages for it are kept for so long before anybody hears of it.
+                // An unknown topic may be about to be created, so its messages are kept this long before they fail.
                 ["topic.metadata.propagation.max.ms"] = "5000",
-                // Reports of delivery end this wait; only the end of the producer may have to wait for it.
+                // Delivery reports end this wait, so it can delay only the producer's shutdown.
                 ["dotnet.cancellation.delay.max.ms"] = "500",
             },
             Producer);
@@ -217,7 +215,7 @@ internal sealed record KafkaClientOptions
 
     private bool IsLingerGiven => Producer.ContainsKey("linger.ms") || Producer.ContainsKey("queue.buffering.max.ms");
 
-    /// <summary>A producer whose messages arrive in order and without a gap, many at a time.</summary>
+    /// <summary>Returns the configuration of a producer that delivers messages in order and without gaps, with many in flight.</summary>
     internal Dictionary<string, string> ForOutputs(string role, int batchBytesMax)
     {
         var config = ForProducer(role);
@@ -226,9 +224,9 @@ internal sealed record KafkaClientOptions
             config["batch.size"] = Invariant(batchBytesMax);
         config["enable.idempotence"] = "true";
         config["enable.gapless.guarantee"] = "true";
-        // The client allows no other beside the two above.
+        // With idempotence and the gapless guarantee, librdkafka restricts these options, so their defaults are used.
         foreach (var name in (string[])["max.in.flight", "max.in.flight.requests.per.connection", "queuing.strategy"]) config.Remove(name);
-        // The shards' outboxes are bounded; a full queue would refuse one message and take the next.
+        // The shards' outboxes already bound the queue. A full queue could reject one message and accept the next, which would leave a gap.
         config["queue.buffering.max.messages"] = "0";
         config["queue.buffering.max.kbytes"] = "2147483647";
         return config;
@@ -236,7 +234,7 @@ internal sealed record KafkaClientOptions
 
     internal Dictionary<string, string> ForAdmin()
     {
-        // It is made for a few questions, and its end waits so long.
+        // An admin client is short-lived, and disposing it waits for this delay.
         var config = Merge(new() { ["dotnet.cancellation.delay.max.ms"] = "10" }, new Dictionary<string, string>());
         config["client.id"] = $"{ClientId}-admin";
         return config;

@@ -12,22 +12,22 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 internal static unsafe partial class KafkaNative
 {
-    /// <summary>Names a librdkafka to be used instead of the package's.</summary>
+    /// <summary>The environment variable that names a librdkafka file to use instead of the packaged builds.</summary>
     public const string FileVariable = "ANALYTICS_LIBRDKAFKA";
 
     private const string LibraryName = "librdkafka";
 
-    // 2.4: its threads do not spin while they wait for a timer, and a full queue is fetched on at once.
+    // From version 2.4, threads do not spin while they wait for a timer, and fetching resumes promptly after the queue was full.
     private const int OldestVersion = 0x02040000;
 
-    // In the managed client's own order. (The last is for systems with musl, where no other loads.)
+    // The order matches Confluent.Kafka's. The last build is for musl systems, where no other build loads.
     private static readonly string[] Builds = [LibraryName, "centos8-librdkafka", "alpine-librdkafka"];
 
     private static readonly Lazy<IntPtr> Loaded = new(Load);
 
     /// <summary>
-    /// The native client behind a managed one, as long as which it lives: the one thing that the managed client does not hand out. Throws
-    /// <see cref="NotSupportedException"/> where it is not found.
+    /// Returns the native handle of a managed client, which Confluent.Kafka does not expose. The handle has the lifetime of the managed client. Throws
+    /// <see cref="NotSupportedException"/> if the handle cannot be found.
     /// </summary>
     internal static SafeHandle ClientOf(Handle handle) =>
         typeof(Handle).GetProperty("LibrdkafkaHandle", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(handle) as SafeHandle
@@ -35,13 +35,13 @@ internal static unsafe partial class KafkaNative
             $"Confluent.Kafka {typeof(Handle).Assembly.GetName().Version} is not supported: the property Handle.LibrdkafkaHandle is missing.");
 
     /// <summary>
-    /// To be called before the first client is made; calling it again does nothing. Throws <see cref="DllNotFoundException"/> where no
-    /// library can be loaded, or one that is too old was named.
+    /// Loads librdkafka. Call this method before creating the first client; later calls do nothing. Throws <see cref="DllNotFoundException"/> if no library
+    /// can be loaded or the configured library is too old.
     /// </summary>
     public static void Initialize() => _ = Loaded.Value;
 
-    // The resolvers must be there before anybody's first call into either assembly, also before one that does not pass
-    // through this project; that is what a module initializer is for. It never fails: Initialize says what is missing.
+    // The resolvers must be registered before the first native call from either assembly, including calls that bypass this project. This initializer never
+    // fails; Initialize reports a missing library.
 #pragma warning disable CA2255
     [ModuleInitializer]
     internal static void RegisterResolvers()
@@ -65,7 +65,7 @@ internal static unsafe partial class KafkaNative
             return named;
         }
 
-        // Makes the managed client choose.
+        // Force Confluent.Kafka to load its build first.
         _ = Library.Version;
         foreach (var build in Builds)
         {
@@ -76,7 +76,7 @@ internal static unsafe partial class KafkaNative
             $"Cannot load librdkafka on this system ({RuntimeInformation.RuntimeIdentifier}). Set {FileVariable} to the path of a compatible build.");
     }
 
-    // A client, and what it is told when it is made.
+    // Clients and their configuration.
     [LibraryImport(LibraryName)]
     internal static partial int rd_kafka_version();
 
@@ -129,7 +129,7 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_metadata_destroy(ClusterMetadata* metadata);
 
-    // Queues, and what happens on them.
+    // Queues and events.
     [LibraryImport(LibraryName)]
     internal static partial IntPtr rd_kafka_queue_new(IntPtr client);
 
@@ -175,7 +175,7 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_event_destroy(IntPtr happened);
 
-    // Messages that are read.
+    // Consuming.
     [LibraryImport(LibraryName)]
     internal static partial nint rd_kafka_consume_batch_queue(IntPtr queue, int timeoutMs, Message** messages, nint size);
 
@@ -185,7 +185,7 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial IntPtr rd_kafka_message_errstr(Message* message);
 
-    // It and the next one read a field or two: neither waits nor calls back.
+    // This function and the next only read fields. They neither block nor call back, so the GC transition can be suppressed.
     [LibraryImport(LibraryName)]
     [SuppressGCTransition]
     internal static partial long rd_kafka_message_timestamp(Message* message, int* kind);
@@ -206,7 +206,7 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial byte* rd_kafka_topic_name(IntPtr topic);
 
-    // Messages that are sent.
+    // Producing.
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     internal static partial IntPtr rd_kafka_topic_new(IntPtr client, string name, IntPtr configuration);
 
@@ -247,7 +247,7 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial int rd_kafka_committed(IntPtr client, PartitionList* offsets, int timeoutMs);
 
-    // The cluster of the embedded broker.
+    // The mock cluster of the embedded broker.
     [LibraryImport(LibraryName)]
     internal static partial IntPtr rd_kafka_mock_cluster_new(IntPtr client, int brokers);
 
@@ -278,7 +278,7 @@ internal static unsafe partial class KafkaNative
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_mock_push_request_errors_array(IntPtr cluster, short api, nuint count, int* errors);
 
-    // Structures, as rdkafka.h has them; the library writes most of them.
+    // Structures from rdkafka.h. Most of their fields are assigned only by librdkafka.
 #pragma warning disable CS0649
     /// <summary>Mirrors rd_kafka_message_t.</summary>
     internal struct Message

@@ -11,14 +11,14 @@ internal static class LogReader
 {
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>The records from an offset on up to an end that the log had; those that are read while the caller goes through them.</summary>
-    /// <param name="group">Named to the brokers; it is never joined.</param>
-    /// <exception cref="BrokerUnavailableException">No record came for a while.</exception>
+    /// <summary>Lazily reads the records from an offset up to an end offset that the log has already reached.</summary>
+    /// <param name="group">Identifies the reader to the brokers. The group is never joined.</param>
+    /// <exception cref="BrokerUnavailableException">No record arrived within the timeout.</exception>
     public static IEnumerable<LogRecord> Read(KafkaClientOptions options, string group, CorePartition partition, long from, long end, ClientLog? log)
     {
         if (from >= end) yield break;
         var configuration = options.ForReader("left", group);
-        // Behind the last record there may be nothing but marks of transactions.
+        // The last record may be followed only by transaction markers.
         configuration["enable.partition.eof"] = "true";
         using var consumer = ClientConversions.NewConsumer(configuration, options.Tokens, new ClientLogger("left", log));
         consumer.Assign(new PartitionOffset(partition, from).ToClient());

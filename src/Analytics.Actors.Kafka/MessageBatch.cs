@@ -37,7 +37,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     private int count;
     private bool isDisposed;
 
-    /// <summary>Throws <see cref="NotSupportedException"/> where the managed and the native client do not fit together.</summary>
+    /// <summary>Throws <see cref="NotSupportedException"/> if the managed and native clients are incompatible.</summary>
     public MessageBatch(Handle handle)
     {
         if (rd_kafka_version() != Confluent.Kafka.Library.Version)
@@ -57,7 +57,7 @@ internal sealed unsafe class MessageBatch : IDisposable
     {
         if (source == IntPtr.Zero) source = queue;
         Free();
-        // A call waits until it has as many as were asked for.
+        // A batch call waits until it has all requested messages, so wait for one message and then take the rest without waiting.
         var taken = rd_kafka_consume_batch_queue(source, (int)wait.TotalMilliseconds, messages, 1);
         if (taken == 1) taken += Math.Max(0, rd_kafka_consume_batch_queue(source, 0, messages + 1, MessagesMax - 1));
         (count, Bytes) = ((int)Math.Max(0, taken), 0);
@@ -69,7 +69,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         return count;
     }
 
-    /// <summary>Ends the wait of a <see cref="Take"/>, now or the next one. From any thread.</summary>
+    /// <summary>Interrupts the current or next wait of <see cref="Take"/>. Any thread may call this method.</summary>
     public void Wake()
     {
         lock (gate)
@@ -78,17 +78,17 @@ internal sealed unsafe class MessageBatch : IDisposable
         }
     }
 
-    /// <summary>The partition of a message; of an error it may be unknown, the topic is empty then.</summary>
+    /// <summary>Returns the partition of a message. The topic is empty for an error without a partition.</summary>
     public TopicPartition PartitionOf(int index)
     {
         var message = messages[index];
         return new TopicPartition(message->Topic == IntPtr.Zero ? "" : TopicName(message->Topic), message->Partition);
     }
 
-    /// <summary>The offset of a message; of an error what it speaks of, negative where that is none.</summary>
+    /// <summary>Returns the offset of a message, or the offset that an error refers to. The result is negative for an error without an offset.</summary>
     public long OffsetOf(int index) => messages[index]->Offset;
 
-    /// <summary>The error that stands in a message's place; null where it is a record.</summary>
+    /// <summary>Returns the error at this index, or null if the message is a record.</summary>
     public Error? ErrorOf(int index)
     {
         var message = messages[index];
@@ -97,10 +97,10 @@ internal sealed unsafe class MessageBatch : IDisposable
         return new Error(code, Marshal.PtrToStringUTF8(rd_kafka_message_errstr(message)) ?? code.ToString(), code == ErrorCode.Local_Fatal);
     }
 
-    /// <summary>It tells that its partition was read to the end, which is its offset.</summary>
+    /// <summary>Returns true for an end-of-partition event. The event's offset is the end of the log.</summary>
     public bool IsEnd(int index) => messages[index]->Error == (int)ErrorCode.Local_PartitionEOF;
 
-    /// <summary>Where the records end that are of one partition with the first one.</summary>
+    /// <summary>Returns the index after the consecutive records that share a partition with the first one.</summary>
     public int RunEnd(int from)
     {
         var (topic, partition) = (messages[from]->Topic, messages[from]->Partition);
@@ -109,9 +109,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         return to;
     }
 
-    /// <summary>
-    /// Another leader has written what stands where the last record was read: the log has lost its end meanwhile, and has grown again.
-    /// </summary>
+    /// <summary>Returns true if the record at the last consumed offset has a different leader epoch. The log was then truncated and has grown again.</summary>
     public bool IsReplaced(int from, int to, AssignedPartition reading)
     {
         for (; from < to && messages[from]->Offset < reading.Next; from++)
@@ -124,13 +122,13 @@ internal sealed unsafe class MessageBatch : IDisposable
     }
 
     /// <summary>
-    /// Copies records that are not below the position, as many as one chunk takes, at least one, and moves the position behind them.
-    /// Begins at <paramref name="from"/> and leaves there where the rest begins. Null: none was left.
+    /// Copies the records at or after the partition's position into one chunk, as many as fit but at least one, and advances the position. Advances
+    /// <paramref name="from"/> to the first remaining message. Returns null if no record is left.
     /// </summary>
     public RecordRun? Read(ref int from, int to, AssignedPartition reading)
     {
         var next = reading.Next;
-        // Delivered before, or fetched before the position was moved.
+        // Skip records that were already delivered, or that were fetched before a seek.
         while (from < to && messages[from]->Offset < next) from++;
         var (end, bytes) = (from, 0L);
         for (; end < to; end++)
@@ -149,7 +147,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         {
             Add(run, messages[from], wantsTraces);
             if (reading.Sink.WantsHeaders) (run.Headers ??= []).Add(HeadersOf(messages[from]));
-            // While it is in the processor's cache.
+            // Free the message while it is still in the CPU cache.
             rd_kafka_message_destroy(messages[from]);
             messages[from] = null;
         }
@@ -157,7 +155,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         return run;
     }
 
-    /// <summary>To be called before the consumer is closed; again, it does nothing.</summary>
+    /// <summary>Frees the messages and the queue. Call this method before closing the consumer. It is idempotent.</summary>
     public void Dispose()
     {
         lock (gate)
@@ -217,7 +215,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         return Unsafe.IsNullRef(ref MemoryMarshal.GetReference(bytes)) ? null : Encoding.UTF8.GetString(bytes);
     }
 
-    // The last one where there are several; a header without a value is none of ours.
+    // Returns the last header with this name. A header without a value is treated as absent.
     private static ReadOnlySpan<byte> BytesOf(IntPtr headers, byte[] header)
     {
         byte* value;
@@ -245,7 +243,7 @@ internal sealed unsafe class MessageBatch : IDisposable
         return all;
     }
 
-    // One string for each topic: it is looked up for every run of records.
+    // Topic names are cached, because every run of records needs one.
     private string TopicName(IntPtr topic)
     {
         var name = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(rd_kafka_topic_name(topic));

@@ -11,11 +11,11 @@ internal static unsafe class NativeClient
     private const int ConfigurationOk = 0;
     private const int TextBytes = 512;
 
-    // Settings of the managed library, which the native one does not know.
+    // Options with this prefix belong to Confluent.Kafka, and librdkafka does not know them.
     private const string ManagedPrefix = "dotnet.";
 
-    /// <summary>A client whose log goes to the logger behind <paramref name="logger"/>, never to stderr.</summary>
-    /// <param name="events">Kinds of events that its main queue gets, as flags of rdkafka.h; 0: none.</param>
+    /// <summary>Creates a client that logs to <paramref name="logger"/> instead of stderr.</summary>
+    /// <param name="events">The event types for the client's main queue, as flags from rdkafka.h, or 0 for none.</param>
     public static IntPtr New(GCHandle logger, IEnumerable<KeyValuePair<string, string>> options, int events = 0)
     {
         var configuration = rd_kafka_conf_new();
@@ -57,7 +57,7 @@ internal static unsafe class NativeClient
 
     public static string ErrorText(int error) => Text(rd_kafka_err2str(error));
 
-    // The callback is called on librdkafka's threads; the opaque pointer of the client finds the logger again.
+    // This callback runs on librdkafka's threads. The client's opaque pointer holds the logger.
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static void OnLog(IntPtr client, int level, IntPtr facility, IntPtr message)
     {
@@ -67,13 +67,13 @@ internal static unsafe class NativeClient
             var opaque = rd_kafka_opaque(client);
             if (opaque == IntPtr.Zero || GCHandle.FromIntPtr(opaque).Target is not ClientLogger logger) return;
             var text = Text(message);
-            // With every producer that takes many it says once more that this option is an experiment.
+            // librdkafka warns for every gapless producer that this option is experimental.
             if (text.Contains("enable.gapless.guarantee", StringComparison.Ordinal)) return;
             logger.Native(level, Text(facility), text);
         }
         catch
         {
-            // An exception must not cross into native code, and a log sink that throws has no other place to go.
+            // An exception must not propagate into native code, and a failure of the log sink cannot be logged.
         }
     }
 }

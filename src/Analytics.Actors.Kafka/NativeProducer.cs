@@ -16,7 +16,7 @@ internal sealed unsafe class NativeProducer : IDisposable
 {
     private const int ReportsAtOnce = 1_000;
 
-    // rdkafka.h: kinds of events, of arguments of a message, of what is purged, and that a message's bytes are copied.
+    // Constants from rdkafka.h: event types, purge flags, and the flag that copies a message's bytes.
     private const int DeliveryEvent = 0x1;
     private const int ErrorEvent = 0x8;
     private const int PurgeAll = 0x1 | 0x2;
@@ -33,7 +33,7 @@ internal sealed unsafe class NativeProducer : IDisposable
     private int isDisposed;
     private volatile bool isEnding;
 
-    /// <param name="report">Hears once of each message that was taken, on the producer's own thread: its error, its offset, and its sender.</param>
+    /// <param name="report">Is called once per accepted message on the producer's thread, with the error, the offset and the sender.</param>
     public NativeProducer(IReadOnlyDictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<ErrorCode, long, object> report)
     {
         KafkaNative.Initialize();
@@ -48,9 +48,9 @@ internal sealed unsafe class NativeProducer : IDisposable
     /// <summary>The number of messages without a delivery report.</summary>
     public int InFlightCount => (int)Interlocked.Read(ref inFlight);
 
-    /// <summary>Queues a message; its bytes have been copied when this returns.</summary>
-    /// <param name="sender">Comes back with its report.</param>
-    /// <returns>Why it was refused; <see cref="ErrorCode.NoError"/>: it was not.</returns>
+    /// <summary>Enqueues a message. Its bytes are copied before this method returns.</summary>
+    /// <param name="sender">An object that is passed back with the delivery report.</param>
+    /// <returns>The reason for the rejection, or <see cref="ErrorCode.NoError"/> if the message was accepted.</returns>
     public ErrorCode Produce(
         TopicPartition destination, ReadOnlySpan<byte> key, bool hasKey, ReadOnlySpan<byte> value, bool hasValue, ReadOnlySpan<RecordHeader> headers,
         long timestampMs, object sender)
@@ -60,9 +60,9 @@ internal sealed unsafe class NativeProducer : IDisposable
             bytes += Encoding.UTF8.GetMaxByteCount(headers[index].Name.Length) + 1 + (headers[index].Value?.Length ?? 0);
         var text = bytes <= 512 ? stackalloc byte[512] : new byte[bytes];
         var arguments = headers.Length <= HeadersOnStack ? stackalloc Argument[7 + HeadersOnStack] : new Argument[7 + headers.Length];
-        // An empty value is not the same as none.
+        // An empty value needs a non-null pointer, because it differs from a null value.
         byte nothing = 0;
-        // Counted before the end is looked for: who ends the producer waits for what was counted.
+        // Count the message before the disposal check, because Dispose waits for all counted messages.
         Interlocked.Increment(ref inFlight);
         var isTaken = false;
         try
@@ -126,21 +126,21 @@ internal sealed unsafe class NativeProducer : IDisposable
     /// <summary>Returns the client's fatal error, or <see cref="ErrorCode.NoError"/> if there is none.</summary>
     public ErrorCode FatalError()
     {
-        // Also for reports of what is given up at the end.
+        // Skip the disposal check, because the reports for messages that are purged at disposal also call this method.
         using var used = new ClientReference(client);
         return (ErrorCode)rd_kafka_fatal_error(client.Pointer, null, 0);
     }
 
-    /// <summary>Waits until every message has its report, at most for the limit; true where all have.</summary>
+    /// <summary>Waits up to the limit for all delivery reports. Returns true if every message has its report.</summary>
     public bool Flush(TimeSpan limit)
     {
         if (isDisposed != 0) return InFlightCount == 0;
         using var used = Use();
-        // Reports are counted when they are made, not when they have been told.
+        // librdkafka may finish flushing before the handler has processed every report.
         return rd_kafka_flush(client.Pointer, (int)limit.TotalMilliseconds) == 0 && SpinWait.SpinUntil(() => InFlightCount == 0, limit);
     }
 
-    /// <summary>Ends at once; messages under way are given up, and have their report when this returns.</summary>
+    /// <summary>Stops immediately. Messages in flight are purged and receive their reports before this method returns.</summary>
     public void Dispose()
     {
         if (Interlocked.Exchange(ref isDisposed, 1) != 0) return;
@@ -149,7 +149,7 @@ internal sealed unsafe class NativeProducer : IDisposable
         if (Thread.CurrentThread != thread) thread.Join();
         else Drain();
         rd_kafka_queue_destroy(queue);
-        // Who is still about to send keeps it until then.
+        // A concurrent Produce call keeps the native client alive until it returns.
         client.Dispose();
     }
 
@@ -162,7 +162,7 @@ internal sealed unsafe class NativeProducer : IDisposable
     private IntPtr TopicOf(string name)
     {
         if (topics.TryGetValue(name, out var known)) return known;
-        // The client gives the same one again, and counts how often.
+        // librdkafka returns the same reference-counted handle for the same name.
         var topic = rd_kafka_topic_new(client.Pointer, name, IntPtr.Zero);
         if (topic == IntPtr.Zero) throw new ArgumentException($"\"{name}\" is not a valid topic name.", nameof(name));
         if (topics.TryAdd(name, topic)) return topic;
@@ -237,7 +237,7 @@ internal sealed unsafe class NativeProducer : IDisposable
         var reason = stackalloc byte[512];
         code = (ErrorCode)rd_kafka_fatal_error(client.Pointer, reason, 512);
         logger.Warning($"The producer stopped after a fatal error ({code}): {NativeClient.Text((IntPtr)reason)}");
-        // The client itself reports only what a broker's thread comes across.
+        // librdkafka itself fails only the messages that a broker thread encounters, so purge the rest.
         _ = rd_kafka_purge(client.Pointer, PurgeAll);
     }
 

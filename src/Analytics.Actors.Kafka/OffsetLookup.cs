@@ -12,14 +12,14 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logger, TimeSpan timeout)
 {
-    /// <summary>What the log of a partition holds.</summary>
+    /// <summary>Returns the start and end offsets of a partition's log.</summary>
     public LogRange Range(IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition)
     {
         var watermarks = consumer.QueryWatermarkOffsets(partition.ToClient(), timeout);
         return new LogRange(watermarks.Low.Value, watermarks.High.Value);
     }
 
-    /// <summary>Committed offsets of the consumer's group; partitions without one are left out.</summary>
+    /// <summary>Returns the committed offsets of the consumer's group. Partitions without a committed offset are omitted.</summary>
     public Dictionary<TopicPartition, long> Committed(IConsumer<byte[]?, byte[]?> consumer, IReadOnlyCollection<TopicPartition> partitions)
     {
         var found = new Dictionary<TopicPartition, long>();
@@ -32,7 +32,7 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
         return found;
     }
 
-    /// <summary>Committed offsets of any group, without joining it.</summary>
+    /// <summary>Returns the committed offsets of any group, without joining it.</summary>
     public Dictionary<TopicPartition, long> Committed(string group, IReadOnlyCollection<TopicPartition> partitions)
     {
         using var other = NewReader(group);
@@ -46,7 +46,7 @@ internal sealed class OffsetLookup(KafkaClientOptions options, ClientLogger logg
     public IConsumer<byte[]?, byte[]?> NewReader(string group)
     {
         var configuration = options.ForReader("lookup", group);
-        // A log may end in markers of transactions, behind which no record comes.
+        // A log may end in transaction markers that no record follows.
         configuration["enable.partition.eof"] = "true";
         return ClientConversions.NewConsumer(configuration, options.Tokens, logger);
     }
@@ -59,7 +59,7 @@ internal sealed class StartLookup(OffsetLookup lookup, ClientLogger logger)
 {
     private readonly Dictionary<string, Dictionary<TopicPartition, long>> groups = [];
 
-    /// <param name="all">All partitions that are being looked up, so that one question serves them.</param>
+    /// <param name="all">All partitions that are being looked up, so that one request covers them.</param>
     public long Find(
         IConsumer<byte[]?, byte[]?> consumer, TopicPartition partition, StartPosition start, IReadOnlyCollection<TopicPartition> all)
     {

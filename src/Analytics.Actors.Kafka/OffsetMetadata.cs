@@ -10,7 +10,7 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 internal static unsafe class OffsetMetadata
 {
-    /// <summary>Commits, and waits no longer than the limit for the answer.</summary>
+    /// <summary>Commits the offsets and waits up to the limit for the response.</summary>
     public static void Commit(IntPtr client, IReadOnlyCollection<PartitionOffset> positions, string note, TimeSpan limit)
     {
         var offsets = rd_kafka_topic_partition_list_new(positions.Count);
@@ -23,7 +23,7 @@ internal static unsafe class OffsetMetadata
                 var added = rd_kafka_topic_partition_list_add(offsets, position.Partition.Topic, position.Partition.Partition);
                 added->Offset = position.Next;
                 if (bytes.Length == 0) continue;
-                // The list frees it.
+                // The list frees this memory.
                 added->Note = rd_kafka_mem_malloc(client, (nuint)bytes.Length);
                 added->NoteSize = (nuint)bytes.Length;
                 bytes.CopyTo(new Span<byte>((void*)added->Note, bytes.Length));
@@ -43,7 +43,7 @@ internal static unsafe class OffsetMetadata
         }
     }
 
-    /// <summary>The notes beside what the group has committed, each once.</summary>
+    /// <summary>Returns the distinct metadata strings of the group's committed offsets.</summary>
     public static IReadOnlyCollection<string> Read(IntPtr client, IEnumerable<TopicPartition> partitions, TimeSpan limit)
     {
         var offsets = rd_kafka_topic_partition_list_new(0);

@@ -10,13 +10,13 @@ internal enum SendResult
     /// <summary>The record is in the log.</summary>
     Sent,
 
-    /// <summary>Not acknowledged: it may or may not be in the log. The same message is to be sent again, never the next.</summary>
+    /// <summary>The record was not acknowledged and may or may not be in the log. The caller must resend it before sending the next record.</summary>
     Retriable,
 
-    /// <summary>The same, and not for the message's sake: its producer has ended.</summary>
+    /// <summary>Like <see cref="Retriable"/>, but the cause is that the producer has stopped.</summary>
     Interrupted,
 
-    /// <summary>It is not in the log and never can be: too large, or invalid for its topic.</summary>
+    /// <summary>The record is not in the log and can never be written, because it is too large or invalid for its topic.</summary>
     Impossible,
 }
 
@@ -25,13 +25,13 @@ internal enum SendResult
 /// <param name="Error">The error text; null if the record was sent.</param>
 internal readonly record struct SendOutcome(SendResult Result, long Offset, string? Error)
 {
-    /// <summary>The message, or the batch in which it went, has more bytes than the topic takes.</summary>
+    /// <summary>True if the message or its batch exceeds the topic's size limit.</summary>
     public bool IsTooLarge { get; init; }
 
-    /// <summary>The topic takes no record of that time.</summary>
+    /// <summary>True if the topic rejects the record's timestamp.</summary>
     public bool IsTimestampRefused { get; init; }
 
-    /// <summary>The brokers let this user have no producer that takes many (before Kafka 2.8: the right IdempotentWrite to the cluster).</summary>
+    /// <summary>True if the user may not use an idempotent producer. Before Kafka 2.8, that requires the cluster ACL IdempotentWrite.</summary>
     public bool IsForbidden { get; init; }
 }
 
@@ -42,7 +42,7 @@ internal readonly record struct SendOutcome(SendResult Result, long Offset, stri
 /// </summary>
 internal sealed class PartitionProducer : IDisposable
 {
-    // RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE, for which the managed library has no name.
+    // RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE, which Confluent.Kafka does not define.
     private const ErrorCode GaplessGuarantee = (ErrorCode)(-148);
 
     private readonly NativeProducer producer;
@@ -61,16 +61,16 @@ internal sealed class PartitionProducer : IDisposable
     }
 
     /// <summary>
-    /// What is sent to a partition arrives there in order, once, and nothing behind a message that did not. So the first that does
-    /// not arrive ends this producer: all that follow are interrupted, and another one has to go on.
+    /// Creates a producer that writes to each partition in order, without duplicates and without gaps. The first failed message stops the producer. All
+    /// later messages are interrupted, and the caller must continue with a new producer.
     /// </summary>
-    /// <param name="batchBytesMax">Messages go together up to so many bytes; a larger one goes by itself.</param>
+    /// <param name="batchBytesMax">The maximum batch size in bytes. A larger message is sent alone.</param>
     public static PartitionProducer WithoutGaps(KafkaClientOptions options, int batchBytesMax, ClientLog? log = null) =>
         new(options.ForOutputs("outputs", batchBytesMax), options.Tokens, true, log);
 
     /// <summary>
-    /// Learns the leaders of topics before the first record is sent: a topic that the client meets only then is looked up
-    /// once a second, so that its first record would wait so long. A topic that is unreachable now is left to that.
+    /// Prefetches the partition leaders of the topics. Otherwise, the first record for a topic waits for librdkafka's one-second metadata timer. An
+    /// unreachable topic falls back to that timer.
     /// </summary>
     public async Task PrepareAsync(IEnumerable<string> topics, TimeSpan limit)
     {
@@ -84,11 +84,11 @@ internal sealed class PartitionProducer : IDisposable
     public int InFlightCount => producer.InFlightCount;
 
     /// <summary>
-    /// Sends one record, whose bytes have been copied when this returns. <paramref name="done"/> is called exactly once, on
-    /// the client's thread or, where the message is refused at once, on the caller's; it must not block and must not throw.
+    /// Sends one record. Its bytes are copied before this method returns. <paramref name="done"/> is called exactly once: on the client's thread, or on the
+    /// caller's thread if the message is rejected immediately. The callback must not block or throw.
     /// </summary>
-    /// <param name="value">Null: a record without a value.</param>
-    /// <param name="timestampMs">Milliseconds since 1970 UTC.</param>
+    /// <param name="value">The value, or null for a record without one.</param>
+    /// <param name="timestampMs">The record timestamp, in Unix milliseconds.</param>
     public void Send(
         TopicPartition destination, byte[]? key, ReadOnlyMemory<byte>? value, ReadOnlySpan<RecordHeader> headers,
         long timestampMs, Action<SendOutcome> done)
@@ -98,17 +98,17 @@ internal sealed class PartitionProducer : IDisposable
         if (refusal != ErrorCode.NoError) End(refusal, -1, done);
     }
 
-    /// <summary>Waits until every message has its outcome, at most for the limit; true where all have.</summary>
+    /// <summary>Waits up to the limit for all outcomes. Returns true if every message has its outcome.</summary>
     public bool Flush(TimeSpan limit) => producer.Flush(limit);
 
-    /// <summary>Ends at once; messages under way end as retriable. Call <see cref="Flush"/> before for an orderly stop.</summary>
+    /// <summary>Stops immediately and interrupts the messages in flight. For a graceful stop, call <see cref="Flush"/> first.</summary>
     public void Dispose() => producer.Dispose();
 
     private void End(ErrorCode error, long offset, Action<SendOutcome> done)
     {
-        // Also where the client itself has refused it, and would take the next.
+        // Also stop after a local rejection, because the client would accept the next message and leave a gap.
         if (isWithoutGaps && error != ErrorCode.NoError) hasEnded = true;
-        // Who comes after the end hears only that there was one.
+        // Messages after a fatal error get only a generic error code, so look up the actual cause.
         if (error is ErrorCode.Local_Fatal or ErrorCode.Local_PurgeQueue or ErrorCode.Local_PurgeInflight
             && producer.FatalError() == ErrorCode.ClusterAuthorizationFailed)
             error = ErrorCode.ClusterAuthorizationFailed;
@@ -123,7 +123,7 @@ internal sealed class PartitionProducer : IDisposable
             ErrorCode.MsgSizeTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidTimestamp or ErrorCode.InvalidRecord
                 or ErrorCode.PolicyViolation or ErrorCode.UnsupportedForMessageFormat or ErrorCode.TopicException
                 or ErrorCode.Local_InvalidArg or ErrorCode.Local_BadMsg => SendResult.Impossible,
-            // The last three: what came behind a message that did not arrive.
+            // The last three errors affect messages that follow a failed message.
             ErrorCode.Local_Fatal or ErrorCode.Local_PurgeQueue or ErrorCode.Local_PurgeInflight or GaplessGuarantee or ErrorCode.ClusterAuthorizationFailed
                 or ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch => SendResult.Interrupted,
             _ => SendResult.Retriable,

@@ -22,18 +22,18 @@ internal sealed class PositionLookup : IDisposable
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
 
-    // Lag is told again soon; others wait meanwhile.
+    // The timeout is short, because the next commit follows soon and other queries wait meanwhile.
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(2);
 
-    // What ListOffsets takes in the place of a time.
+    // The special timestamps that ListOffsets accepts.
     private const long FirstOffset = -2, EndOffset = -1;
 
     private readonly SemaphoreSlim queryLock = new(1, 1);
 
-    // Questions for logs that nobody has asked yet.
+    // The range requests that have not been sent yet.
     private readonly List<RangeRequest> readings = [];
 
-    // The question for all topics that nobody has asked yet.
+    // The shared request for all topics, until it is sent.
     private Task<IReadOnlyDictionary<string, int>>? counting;
     private readonly ClientLogger logger;
     private readonly OffsetLookup lookup;
@@ -41,12 +41,12 @@ internal sealed class PositionLookup : IDisposable
     private readonly TimeSpan timeout;
     private readonly IConsumer<byte[]?, byte[]?> reader;
 
-    // Kept: one takes a tenth of a second to end.
+    // The admin client is reused, because disposing one takes about 100 ms.
     private readonly IAdminClient admin;
     private bool? isEmbedded;
     private bool isDisposed;
 
-    /// <param name="group">The group whose committed offsets are asked for; it is never joined.</param>
+    /// <param name="group">The group whose committed offsets are queried. The group is never joined.</param>
     public PositionLookup(KafkaClientOptions options, string group, ClientLog? log = null, TimeSpan? timeout = null)
     {
         this.group = group;
@@ -55,7 +55,7 @@ internal sealed class PositionLookup : IDisposable
         lookup = new OffsetLookup(options, logger, this.timeout);
         // A broker serves one request per connection at a time, so a fetch that waits at the end of a log would delay the next lookup.
         var configuration = options.WithShortFetchWait().ForReader("positions", group);
-        // The end of a log is an answer here: the record that was looked for is gone.
+        // The end-of-partition event shows that the requested record does not exist.
         configuration["enable.partition.eof"] = "true";
         reader = ClientConversions.NewConsumer(configuration, options.Tokens, logger);
         admin = new DependentAdminClientBuilder(reader.Handle).Build();
@@ -67,13 +67,13 @@ internal sealed class PositionLookup : IDisposable
     /// <summary>The authorization errors that this lookup and the consumers have encountered.</summary>
     public AclErrors Denials { get; } = new();
 
-    /// <summary>The group's committed offsets; partitions without one are left out.</summary>
+    /// <summary>Returns the group's committed offsets. Partitions without a committed offset are omitted.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> CommittedAsync(IReadOnlyCollection<TopicPartition> partitions) =>
         QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the committed offsets", () => lookup.Committed(reader, partitions));
 
     /// <summary>
-    /// Ranges of logs, and the records at the offsets given, if the logs hold them. Questions that wait for one under way are
-    /// asked together: a node that is given twenty shards asks once or twice, not twenty times one after another.
+    /// Returns the range of each log, and the digest of the record at each given offset if it exists. Waiting requests are combined, so a node that is
+    /// assigned twenty shards needs one or two queries instead of twenty.
     /// </summary>
     public async Task<IReadOnlyDictionary<TopicPartition, PartitionLogInfo>> ReadAsync(IReadOnlyDictionary<TopicPartition, long?> records)
     {
@@ -82,18 +82,18 @@ internal sealed class PositionLookup : IDisposable
         lock (readings) readings.Add(mine);
         await QueryAsync("fetch the start and end offsets", () =>
         {
-            // Whoever came first has asked for those behind it.
+            // An earlier caller may already have included this request in its query.
             mine.Facts ??= ReadTogether(mine);
             return true;
         }).ConfigureAwait(false);
         return mine.Facts!;
     }
 
-    /// <summary>Where these logs end; those whose broker does not tell are left out.</summary>
+    /// <summary>Returns the end offsets of the partitions. Partitions whose broker reports no offset are omitted.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(IReadOnlyList<TopicPartition> partitions) =>
         QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the end offsets", () => Offsets(partitions, EndOffset));
 
-    /// <summary>The offset of a place that a person names: an end of the log, a time, another group's.</summary>
+    /// <summary>Resolves a user-specified position to an offset: earliest, latest, a timestamp, or another group's offset.</summary>
     public Task<long> FindAsync(TopicPartition partition, StartPosition place) =>
         QueryOffsetAsync(partition, () => new StartLookup(lookup, logger).Find(reader, partition, place, [partition]));
 
@@ -106,8 +106,8 @@ internal sealed class PositionLookup : IDisposable
         await IsEmbeddedAsync().ConfigureAwait(false) ? null : await Compaction.WarningAsync(admin, topic, ageMs, timeout).ConfigureAwait(false);
 
     /// <summary>
-    /// The same where the log's range has just been asked for: its ends need no further question, and a node that is given a
-    /// thousand partitions begins to read at once.
+    /// Resolves a position when the log's range is already known. Earliest and latest then need no request, so a node that is assigned a thousand
+    /// partitions starts reading immediately.
     /// </summary>
     public ValueTask<long> FindAsync(TopicPartition partition, StartPosition place, LogRange log) => place.Kind switch
     {
@@ -116,14 +116,14 @@ internal sealed class PositionLookup : IDisposable
         _ => new ValueTask<long>(FindAsync(partition, place)),
     };
 
-    /// <summary>Partitions by topic, of all topics that the brokers tell of. Those who wait for the same question ask it once.</summary>
+    /// <summary>Returns the partition count of every visible topic. Waiting callers share one request.</summary>
     public Task<IReadOnlyDictionary<string, int>> PartitionCountsAsync()
     {
         lock (readings)
         {
             return counting ??= QueryAsync<IReadOnlyDictionary<string, int>>("list the topics", () =>
             {
-                // Whoever comes from here on may want to know what changes meanwhile.
+                // Later callers need a new request, because the topics may change while this one runs.
                 lock (readings) counting = null;
                 return Describe().Where(topic => topic.Partitions.Count > 0).ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
             });
@@ -131,10 +131,10 @@ internal sealed class PositionLookup : IDisposable
     }
 
     /// <summary>
-    /// Tells the group how far its topics have been read, for whoever watches lag there; no position is ever taken from it again. Brokers take
-    /// it as long as the group has no members.
+    /// Commits offsets to the group for external lag monitoring. Positions are never restored from these offsets. Brokers accept the commit only while the
+    /// group has no members.
     /// </summary>
-    /// <param name="note">Stands beside the offsets.</param>
+    /// <param name="note">The metadata string that is stored with the offsets.</param>
     public Task CommitAsync(IReadOnlyCollection<PartitionOffset> positions, string note) => QueryAsync("commit offsets", () =>
     {
         try
@@ -155,8 +155,8 @@ internal sealed class PositionLookup : IDisposable
         QueryAsync("fetch the offset metadata", () => OffsetMetadata.Read(KafkaNative.ClientOf(reader.Handle).DangerousGetHandle(), partitions, timeout));
 
     /// <summary>
-    /// The ids of topics by name; empty where brokers have none (before Kafka 2.8). A topic of which nothing is known at the moment is left
-    /// out: to take it for one without an id would make it another log.
+    /// Returns the id of each topic. The id is empty if the brokers do not support topic ids (before Kafka 2.8). A topic that cannot be described is
+    /// omitted, because an empty id would make it appear re-created.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, string>> TopicIdsAsync(IReadOnlyCollection<string> topics)
     {
@@ -166,7 +166,7 @@ internal sealed class PositionLookup : IDisposable
                 StringComparer.Ordinal);
     }
 
-    /// <summary>Those of the topics that there are not, of some that the list of all does not have: one may be hidden from this user.</summary>
+    /// <summary>Returns which of these unlisted topics do not exist. An unlisted topic may instead be hidden from this user by ACLs.</summary>
     public async Task<IReadOnlyList<string>> MissingAsync(IReadOnlyCollection<string> topics) =>
         topics.Count == 0 || await IsEmbeddedAsync().ConfigureAwait(false) ? [.. topics]
         : [.. (await DescribeAsync(topics).ConfigureAwait(false)).Where(topic => topic.Error.Code == ErrorCode.UnknownTopicOrPart).Select(topic => topic.Name)];
@@ -194,7 +194,7 @@ internal sealed class PositionLookup : IDisposable
 
     public void Dispose()
     {
-        // What is being asked ends by its timeout.
+        // A running query ends by its timeout at the latest.
         queryLock.Wait();
         isDisposed = true;
         admin.Dispose();
@@ -284,7 +284,7 @@ internal sealed class PositionLookup : IDisposable
             .ToDictionary(answer => answer.TopicPartition.ToCore(), answer => answer.Offset.Value);
     }
 
-    /// <summary>The record at each offset, null where the next one there is another; what does not come in time is left out.</summary>
+    /// <summary>Returns the digest of the record at each offset, or null if that offset has no record. Partitions that time out are omitted.</summary>
     private Dictionary<TopicPartition, RecordDigest?> Records(Dictionary<TopicPartition, long> offsets)
     {
         var found = new Dictionary<TopicPartition, RecordDigest?>();
@@ -302,7 +302,7 @@ internal sealed class PositionLookup : IDisposable
                 }
                 catch (ConsumeException failed) when (AclErrors.IsDenial(failed.Error.Code))
                 {
-                    // The others' records come all the same.
+                    // The records of the other partitions still arrive.
                     Denials.Add(failed.ConsumerRecord.TopicPartition.ToCore().ToString(), failed.Error);
                     refused++;
                     continue;
@@ -325,7 +325,7 @@ internal sealed class PositionLookup : IDisposable
         return found;
     }
 
-    // What is forbidden is noted on the way.
+    // Also records authorization errors in Denials.
     private async Task<IReadOnlyList<TopicDescription>> DescribeAsync(IReadOnlyCollection<string> topics)
     {
         List<TopicDescription> described;
@@ -352,7 +352,7 @@ internal sealed class PositionLookup : IDisposable
         return described;
     }
 
-    // A client that reads or writes may create a topic that it asks for by name, where the broker allows that: the list of all is harmless.
+    // Requests the list of all topics, because a request for a topic by name may auto-create it.
     private List<TopicMetadata> Describe()
     {
         var topics = admin.GetMetadata(timeout).Topics;
@@ -395,7 +395,7 @@ internal sealed class PositionLookup : IDisposable
     {
         public IReadOnlyDictionary<TopicPartition, long?> Records => records;
 
-        /// <summary>Null until somebody has asked; written and read by whoever has the turn.</summary>
+        /// <summary>The result, or null until the request has been executed. Access requires the query lock.</summary>
         public Dictionary<TopicPartition, PartitionLogInfo>? Facts { get; set; }
     }
 }

@@ -34,13 +34,13 @@ internal sealed class RecordRun
     /// <summary>The size of the keys and values as they were fetched.</summary>
     public int Bytes { get; }
 
-    /// <summary>The end of its log when it was read; null where that is not known.</summary>
+    /// <summary>The end offset of the log when the run was fetched, or null if it is unknown.</summary>
     public long? End { get; internal set; }
 
-    /// <summary>Valid until the list is given back.</summary>
+    /// <summary>The records. The list is valid until it is released.</summary>
     public IReadOnlyList<LogRecord> Records => records;
 
-    /// <summary>Those of each record; null where its sink wants none.</summary>
+    /// <summary>The headers of each record, or null if the sink does not request headers.</summary>
     public List<IReadOnlyList<RecordHeader>>? Headers { get; internal set; }
 
     public void Release()
@@ -49,7 +49,7 @@ internal sealed class RecordRun
         ReleaseList();
     }
 
-    /// <summary>The records go on, each on its own, and are given back by whoever takes them.</summary>
+    /// <summary>Releases only the list. The receiver of each record must release that record to its chunk.</summary>
     public void ReleaseList()
     {
         records.Clear();

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 internal sealed class RecreationWatch
 {
-    // Such as "Topic FEED changed id from ZDBbbO1tQmW2Bkn1PC8L6Q to kGvw0wuUQy6wGm3BbpOjmA".
+    // Example: "Topic FEED changed id from ZDBbbO1tQmW2Bkn1PC8L6Q to kGvw0wuUQy6wGm3BbpOjmA".
     private const string Change = " changed id from ";
     private const string Topic = "Topic ";
     private const string To = " to ";
@@ -19,12 +19,12 @@ internal sealed class RecreationWatch
     private readonly Action<LogMessage> log;
     private readonly bool isDebugTaken;
 
-    // The client's own memory of an id ends where a topic is unknown for a while.
+    // librdkafka forgets the id of a topic that is temporarily unknown, so the ids are kept here.
     private readonly ConcurrentDictionary<string, string> ids = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<string> recreated = new();
 
-    /// <param name="configuration">Of the consumer, whose log it has written.</param>
-    /// <param name="log">Takes the log; debug messages only where they were asked for before.</param>
+    /// <param name="configuration">The consumer's configuration, in which this constructor enables the metadata debug log.</param>
+    /// <param name="log">Receives the log. Debug messages are forwarded only if the configuration had already enabled them.</param>
     public RecreationWatch(Dictionary<string, string> configuration, Action<LogMessage> log)
     {
         this.log = log;
@@ -32,7 +32,7 @@ internal sealed class RecreationWatch
         configuration["debug"] = isDebugTaken ? $"{given},metadata" : "metadata";
     }
 
-    /// <summary>The next topic that was made anew since it was first read; each is told once.</summary>
+    /// <summary>Returns the next topic that was re-created since it was first read. Each re-creation is reported once.</summary>
     public bool TryTake([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out string? topic) => recreated.TryDequeue(out topic);
 
     public void Log(LogMessage message)
@@ -50,7 +50,7 @@ internal sealed class RecreationWatch
         if (to < 0 || topic < 0) return;
         var name = message[(topic + Topic.Length)..change];
         var id = message[(to + To.Length)..].TrimEnd();
-        // The first id that is heard of is that of the log whose position was looked up, or will be.
+        // The first id belongs to the incarnation whose position has been or will be looked up.
         if (ids.TryGetValue(name, out var known) && known != id) recreated.Enqueue(name);
         ids[name] = id;
     }

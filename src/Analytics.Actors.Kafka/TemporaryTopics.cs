@@ -13,7 +13,7 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
     private readonly HashSet<string> created = new(StringComparer.Ordinal);
     private readonly HashSet<string> groups = new(StringComparer.Ordinal);
 
-    /// <summary>For questions.</summary>
+    /// <summary>The admin client, for queries.</summary>
     public TopicAdmin Admin => admin;
 
     /// <summary>Returns an existing topic regardless of its partition count, or creates the topic with this count.</summary>
@@ -25,7 +25,7 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
     /// <summary>Ensures that the topic exists with this partition count. Throws <see cref="TopicException"/> if it exists with another count.</summary>
     public async Task<TopicState> EnsureAsync(string topic, int partitions, CancellationToken cancellation)
     {
-        // Noted before: it may be made although the answer is lost, or nobody waits for it any more.
+        // Register the topic first, because it may be created even if the response is lost or the call is cancelled.
         var isNoted = await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is null && created.Add(topic);
         var state = await admin.EnsureInternalTopicAsync(topic, partitions, cancellation).ConfigureAwait(false);
         if (isNoted && !state.Created) created.Remove(topic);
@@ -53,7 +53,7 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
         }
     }
 
-    /// <summary>Deletes what was made before the end; the next of the same name is made anew.</summary>
+    /// <summary>Deletes the created topics and the registered groups early. A topic that is requested again is re-created.</summary>
     public async Task DeleteAsync(CancellationToken cancellation)
     {
         await admin.DeleteTopicsAsync(created, cancellation).ConfigureAwait(false);
@@ -62,7 +62,7 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
         groups.Clear();
     }
 
-    /// <summary>Never throws: it must not hide why a run failed. What could not be deleted is told.</summary>
+    /// <summary>Deletes the topics and groups. Failures are reported instead of thrown, so that they do not hide why a run failed.</summary>
     public async ValueTask DisposeAsync()
     {
         try

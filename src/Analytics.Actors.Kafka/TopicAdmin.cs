@@ -36,7 +36,7 @@ internal sealed class TopicAdmin : IDisposable
     private readonly TopicChanges changes;
     private readonly AclCheck rights;
 
-    /// <param name="timeout">How long one question may take; 10 s by default.</param>
+    /// <param name="timeout">The timeout of one request. The default is 10 s.</param>
     public TopicAdmin(KafkaClientOptions options, ClientLog? log = null, TimeSpan? timeout = null)
     {
         this.options = options;
@@ -54,15 +54,14 @@ internal sealed class TopicAdmin : IDisposable
         reader = lookup.NewReader("none");
     }
 
-    /// <summary>Number of partitions; null where there is no such topic.</summary>
+    /// <summary>Returns the partition count, or null if the topic does not exist.</summary>
     public Task<int?> GetPartitionCountAsync(string topic) => QueryAsync($"fetch the metadata of topic {topic}", () => PartitionCount(topic));
 
     /// <summary>
-    /// Makes sure that a topic is there with that many partitions; creates it where it is missing and the broker allows it.
-    /// One that is there keeps its configuration. Throws <see cref="TopicException"/> where it has another partition count
-    /// or cannot be created.
+    /// Ensures that a topic exists with this partition count, and creates the topic if it is missing. An existing topic keeps its configuration. Throws
+    /// <see cref="TopicException"/> if the topic has another partition count or cannot be created.
     /// </summary>
-    /// <param name="configuration">Kafka's topic options for a new topic; null: the broker's defaults.</param>
+    /// <param name="configuration">The Kafka topic options for a new topic, or null for the broker's defaults.</param>
     public async Task<TopicState> EnsureTopicAsync(
         string topic, int partitions, IReadOnlyDictionary<string, string>? configuration = null, CancellationToken cancellation = default)
     {
@@ -73,12 +72,12 @@ internal sealed class TopicAdmin : IDisposable
             var waited = Stopwatch.StartNew();
             do
             {
-                // One of the same name that is being deleted is in the way, unseen, until it is gone.
+                // A topic of the same name that is being deleted is not listed, but blocks creation until it is gone.
                 created = created || (await IsEmbeddedAsync().ConfigureAwait(false)
                     ? await AutoCreateAsync(topic, partitions).ConfigureAwait(false)
                     : await changes.CreateAsync(topic, partitions, configuration).ConfigureAwait(false));
                 if (!created) await RequireVisibleAsync(topic).ConfigureAwait(false);
-                // Created on the controller; the other brokers hear of it a moment later.
+                // The controller creates the topic, and the metadata reaches the other brokers shortly afterwards.
                 count = await GetPartitionCountAsync(topic).ConfigureAwait(false);
                 if (count is null) await Task.Delay(VisibleRetry, cancellation).ConfigureAwait(false);
             }
@@ -96,18 +95,19 @@ internal sealed class TopicAdmin : IDisposable
         }
 
         var led = Stopwatch.StartNew();
-        // Clients would come back by themselves, after a while.
+        // Wait for the leaders. Clients would recover without this wait, but only after a delay.
         while (created && !await changes.HasLeadersAsync(topic, partitions).ConfigureAwait(false) && led.Elapsed < LeaderTimeout)
             await Task.Delay(VisibleRetry, cancellation).ConfigureAwait(false);
         return new TopicState(topic, partitions, created);
     }
 
-    /// <summary>An internal topic: kept for 7 days, so that it outlasts an outage, and with room for the largest record.</summary>
+    /// <summary>Ensures that an internal topic exists. A new topic retains records for 7 days to outlast an outage, and accepts the largest record.</summary>
     public Task<TopicState> EnsureInternalTopicAsync(string topic, int partitions, CancellationToken cancellation = default) =>
         EnsureTopicAsync(topic, partitions, InternalOptions, cancellation);
 
     /// <summary>
-    /// Why <see cref="EnsureInternalTopicAsync"/> could not make a topic that is missing, with what to do; null: it could. Nothing is made.
+    /// Checks, without creating anything, whether <see cref="EnsureInternalTopicAsync"/> could create a missing topic. Returns the reason and the fix, or
+    /// null if it could.
     /// </summary>
     public async Task<string?> WhyNotCreatedAsync(string topic, int partitions)
     {
@@ -125,8 +125,8 @@ internal sealed class TopicAdmin : IDisposable
     }
 
     /// <summary>
-    /// Deletes topics and waits until they are gone, so that others of the same names can be made; those that are not there are
-    /// passed over. Whoever still asks for one by name may have the brokers make it again: its clients have to be gone.
+    /// Deletes topics and waits until they are gone, so that their names can be reused. Missing topics are skipped. Close all clients of the topics first,
+    /// because a request for a topic by name may auto-create it again.
     /// </summary>
     public async Task DeleteTopicsAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation = default)
     {
@@ -141,8 +141,8 @@ internal sealed class TopicAdmin : IDisposable
     }
 
     /// <summary>
-    /// How many bytes topics take at once, counted as this user's producers send them; empty where the brokers do not tell, or where
-    /// they count what the producer has compressed.
+    /// Returns the maximum message size of each topic, measured as the producers send it. The result is empty if the brokers do not report the limits, or
+    /// if the limits apply to compressed data.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, int>> GetMessageBytesMaxAsync(IReadOnlyCollection<string> topics) =>
         options.IsCompressing || await IsEmbeddedAsync().ConfigureAwait(false)
@@ -153,14 +153,19 @@ internal sealed class TopicAdmin : IDisposable
     /// <returns>The reason why a group could not be deleted; null on success.</returns>
     public Task<string?> DeleteGroupsAsync(IReadOnlyCollection<string> groups) => changes.DeleteGroupsAsync(groups);
 
-    /// <summary>What the brokers forbid this user of topics that it writes to; empty where all is allowed, or they do not tell (before Kafka 2.3).</summary>
-    /// <param name="isRead">It reads them too.</param>
+    /// <summary>
+    /// Returns the operations that this user is denied on topics that it writes to. The list is empty if all operations are allowed, or if the brokers do
+    /// not report them (before Kafka 2.3).
+    /// </summary>
+    /// <param name="isRead">True if the user also reads the topics.</param>
     public async Task<IReadOnlyList<string>> ForbiddenAsync(IReadOnlyCollection<string> topics, bool isRead = true) =>
         await IsEmbeddedAsync().ConfigureAwait(false) ? [] : await rights.OfTopicsAsync(topics, isRead).ConfigureAwait(false);
 
-    /// <summary>Makes sure that this user may be a member of a group and commit its offsets. It commits one, since only that tells.</summary>
+    /// <summary>
+    /// Verifies that this user may join a group and commit its offsets. The method commits one offset, because only a commit proves the permission.
+    /// </summary>
     /// <param name="unread">A partition that the group does not read.</param>
-    /// <exception cref="BrokerUnavailableException">The brokers forbid it, or do not answer.</exception>
+    /// <exception cref="BrokerUnavailableException">The brokers deny the operation or do not respond.</exception>
     public async Task RequireGroupAsync(string group, TopicPartition unread)
     {
         if (await rights.IsGroupDeniedAsync(group).ConfigureAwait(false)) throw new BrokerUnavailableException(ForbidsGroup("Describe"));
@@ -177,15 +182,15 @@ internal sealed class TopicAdmin : IDisposable
             $"The brokers at {options.BootstrapServers} do not authorize this user to use consumer group {group} ({right}). Add the missing ACL.";
     }
 
-    /// <summary>What a partition's log holds now.</summary>
+    /// <summary>Returns the current start and end offsets of a partition.</summary>
     public Task<LogRange> QueryOffsetsAsync(TopicPartition partition) =>
         QueryAsync($"fetch the offsets of {partition}", () => lookup.Range(reader, partition));
 
-    /// <summary>A group's committed offsets; partitions without one are left out.</summary>
+    /// <summary>Returns a group's committed offsets. Partitions without a committed offset are omitted.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetCommittedAsync(string group, IReadOnlyList<TopicPartition> partitions) =>
         QueryAsync<IReadOnlyDictionary<TopicPartition, long>>($"fetch the offsets of consumer group {group}", () => lookup.Committed(group, partitions));
 
-    /// <summary>Sets a group's committed offsets; only while the group has no members, else brokers refuse it.</summary>
+    /// <summary>Sets a group's committed offsets. Brokers reject the commit while the group has members.</summary>
     public Task SetCommittedAsync(string group, IReadOnlyList<PartitionOffset> positions) =>
         QueryAsync($"set the offsets of consumer group {group} (the group must have no members)", () =>
         {
@@ -224,7 +229,7 @@ internal sealed class TopicAdmin : IDisposable
 
     private async Task RequireAutoCreateAsync(string topic, int partitions)
     {
-        // One that was told to be missing stays so.
+        // A topic with an injected error stays missing.
         var isDenied = await QueryAsync("list the topics",
             () => admin.GetMetadata(timeout).Topics.Exists(described => described.Topic == topic && described.Error.IsError)).ConfigureAwait(false);
         if (isDenied || partitions != MockCluster.DefaultPartitions)
@@ -232,7 +237,7 @@ internal sealed class TopicAdmin : IDisposable
                 + (isDenied ? "" : $" The embedded broker auto-creates only topics with {MockCluster.DefaultPartitions} partitions."));
     }
 
-    /// <summary>Whether the brokers are the embedded broker. It never answers requests that it does not implement.</summary>
+    /// <summary>Returns whether the brokers are the embedded broker, which never responds to requests that it does not implement.</summary>
     public Task<bool> IsEmbeddedAsync() =>
         QueryAsync("fetch the cluster metadata", () => MockCluster.IsMock(admin.Handle, timeout) ?? false);
 
@@ -258,7 +263,7 @@ internal sealed class TopicAdmin : IDisposable
         () => [.. admin.GetMetadata(timeout).Topics.Where(described => described.Error.Code != ErrorCode.UnknownTopicOrPart)
             .Select(described => described.Topic).Intersect(topics)]);
 
-    // Asking for one topic by name may create it, where the broker allows that: only the list of all is harmless.
+    // Requests the list of all topics, because a request for a topic by name may auto-create it.
     private int? PartitionCount(string topic)
     {
         var found = admin.GetMetadata(timeout).Topics.SingleOrDefault(described => described.Topic == topic);

@@ -19,10 +19,10 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Creates a topic with as many copies as the brokers' default, or as their other topics have where that is more; false where there is one of
-    /// that name already.
+    /// Creates a topic and returns false if it already exists. The replication factor is the brokers' default or that of the existing topics, whichever is
+    /// higher.
     /// </summary>
-    /// <param name="isTrial">The brokers only say whether they would.</param>
+    /// <param name="isTrial">If true, the brokers only validate the request.</param>
     public async Task<bool> CreateAsync(string topic, int partitions, IReadOnlyDictionary<string, string>? configuration, bool isTrial = false)
     {
         try
@@ -69,7 +69,7 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
         return smaller;
     }
 
-    /// <summary>Whether the brokers that lead the topic's partitions know it: those of a topic that was made a moment ago turn clients away.</summary>
+    /// <summary>Returns whether the partition leaders know the topic. The leaders of a newly created topic briefly reject clients.</summary>
     public async Task<bool> HasLeadersAsync(string topic, int partitions)
     {
         try
@@ -87,7 +87,7 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
         }
     }
 
-    /// <summary>How many bytes the topics take at once (max.message.bytes); empty where the brokers do not tell this user.</summary>
+    /// <summary>Returns the max.message.bytes of each topic. The result is empty if the brokers do not report the limits to this user.</summary>
     public async Task<IReadOnlyDictionary<string, int>> MessageBytesAsync(IEnumerable<string> topics)
     {
         try
@@ -102,12 +102,13 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
         }
         catch (KafkaException)
         {
-            // A right of its own (DescribeConfigs), and unknown to embedded brokers. Without an answer the first refusal tells.
+            // This requires the DescribeConfigs ACL, and the embedded broker does not support it. Without a response, the first rejected record reveals the
+            // limit.
             return new Dictionary<string, int>();
         }
     }
 
-    /// <summary>Has topics deleted; those that are not there are passed over.</summary>
+    /// <summary>Deletes topics. Topics that do not exist are skipped.</summary>
     public async Task DeleteAsync(IReadOnlyCollection<string> topics)
     {
         if (topics.Count == 0) return;
@@ -170,7 +171,7 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
         }
         catch (Exception unknown) when (unknown is KafkaException or KeyNotFoundException or FormatException)
         {
-            // It takes a right of its own, which those who may create topics need not have.
+            // This requires a separate ACL, which a user who may create topics does not necessarily have.
             return null;
         }
     }

@@ -34,12 +34,12 @@ internal static class AnalogDayMedian
     private const double RecentMeanWeight = 0.7;
     private const double DropoutLogProbability = -20;
 
-    /// <summary>Forecasts the 24 hours after the history's end.</summary>
-    /// <param name="history">Hourly values, oldest first; NaN where missing.</param>
-    /// <param name="freeHistory">Per hour of the history, whether it lies in a free day; empty where unknown.</param>
-    /// <param name="freeForecast">Per hour of the forecast, likewise.</param>
-    /// <param name="forecast">Receives 24 values; NaN where no sample exists.</param>
-    /// <returns>How many hours of the history took part.</returns>
+    /// <summary>Forecasts the 24 hours after the end of the history.</summary>
+    /// <param name="history">Hourly values, oldest first. A missing value is NaN.</param>
+    /// <param name="freeHistory">For each hour of the history, whether it is on a non-working day. Empty if unknown.</param>
+    /// <param name="freeForecast">The same flags for each hour of the forecast.</param>
+    /// <param name="forecast">Receives 24 values. An hour without samples is NaN.</param>
+    /// <returns>The number of history hours that were used.</returns>
     public static int Forecast(
         ReadOnlySpan<double> history, ReadOnlySpan<bool> freeHistory, ReadOnlySpan<bool> freeForecast, Span<double> forecast)
     {
@@ -93,7 +93,7 @@ internal static class AnalogDayMedian
 
     private static void DropImprobableZeros(double[] known)
     {
-        // Judged on the history as it came, so that the order of the runs does not matter.
+        // Use the original history, so that the result does not depend on the order in which the sequences are examined.
         var history = (double[])known.Clone();
         for (var start = 0; start < history.Length; start++)
         {
@@ -161,8 +161,8 @@ internal static class AnalogDayMedian
         }
 
         /// <summary>
-        /// Each sample sits at the middle of its weight; the value at half of the whole weight, linearly between its two
-        /// neighbours. Never outside the samples.
+        /// Returns the weighted median. Each sample is placed at the middle of its weight, and the value at half of the total weight is interpolated
+        /// linearly between its two neighbours. The result never lies outside the range of the samples.
         /// </summary>
         public readonly double Median()
         {

@@ -35,6 +35,6 @@ internal sealed class DayTypes
 
     private static bool IsWeekend(DateOnly date) => date.DayOfWeek is DayOfWeek.Saturday or DayOfWeek.Sunday;
 
-    // A day's midnight in whatever zone is at most half a day from that in UTC.
+    // Midnight in any time zone is at most half a day from midnight in UTC.
     private static DateOnly Date(DateTime time) => DateOnly.FromDateTime(time.Kind == DateTimeKind.Utc ? time.AddHours(12) : time);
 }

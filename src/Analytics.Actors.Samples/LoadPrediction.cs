@@ -71,7 +71,7 @@ public sealed class LoadPrediction : SynchronousModule
         });
     }
 
-    // Years so close to the calendar's ends that a window or a forecast would leave it count as unreadable.
+    // A year so close to the calendar's limits that a window or a forecast would overflow counts as unparsable.
     private static DateTime? NewestStart(StationGrid grid) =>
         grid.Starts.Span is [.., var newest] && newest.Year is > 1 and < 9999 && grid.AverageKw.Length < 8_000 ? newest : null;
 }

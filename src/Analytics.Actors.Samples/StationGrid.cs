@@ -15,18 +15,20 @@ internal sealed class StationGrid
         PeriodHours = periodHours;
     }
 
-    /// <summary>Average power of the station per period in kW; NaN where it is missing.</summary>
+    /// <summary>The station's average power per period in kW. A missing value is NaN.</summary>
     public double[] AverageKw { get; }
 
-    /// <summary>Start of each period as written, of the year 1 where it cannot be read; empty where the input has no time for every period.</summary>
+    /// <summary>
+    /// The start of each period as written in the input, or the year 1 if it cannot be parsed. Empty unless the input has a time for every period.
+    /// </summary>
     public ReadOnlyMemory<DateTime> Starts { get; }
 
-    /// <summary>Length of a period, from the newest times; 1 where they do not tell, or tell more than a month.</summary>
+    /// <summary>The length of a period in hours, derived from the latest times. It is 1 if they do not determine it or give more than a month.</summary>
     public double PeriodHours { get; }
 
     /// <summary>
-    /// Reads <c>outputPowerPerStationAvg[]</c>; where no value of it is known, the sum over the guns of
-    /// <c>outputPowerPerGunAvg[][]</c> (a missing gun adds nothing). Null where neither holds a number.
+    /// Reads <c>outputPowerPerStationAvg[]</c>. If that has no known value, sums <c>outputPowerPerGunAvg[][]</c> over the guns and ignores missing guns.
+    /// Returns null if neither contains a number.
     /// </summary>
     public static StationGrid? Read(ModuleInput input)
     {

@@ -106,7 +106,7 @@ public sealed class StationGuidance : SynchronousModule
 
     private sealed record Reason(string Code, string Text, double Points, double AtStake, bool Known)
     {
-        /// <summary>A share of the points at stake; unknown where the share is.</summary>
+        /// <summary>Creates a reason with a share of the maximum points, or an unknown reason if the share is null.</summary>
         public static Reason Of(string code, double atStake, double? share, Func<double, string> text, string textUnknown) =>
             share is { } known
                 ? new Reason(code, text(known), Math.Round(atStake * known, 1), atStake, true)

@@ -7,16 +7,16 @@ namespace Analytics.Actors.Samples;
 /// <summary>Default meanings of the tariff position codes and of the work state codes of power modules. The pipeline's code tables override them.</summary>
 internal static class AssumedCodes
 {
-    /// <summary>The meaning of a work state that counts as at work.</summary>
+    /// <summary>The meaning of a work state that counts as working.</summary>
     public const string Working = "working";
 
-    /// <summary>ASSUMED: no published table says which kind a position's code means. "ebb" is the valley tariff.</summary>
+    /// <summary>The tariff kind of each position code. These values are assumed, because no published table defines them. "ebb" is the valley tariff.</summary>
     public static IReadOnlyDictionary<string, string> TariffKinds { get; } = new Dictionary<string, string>
     {
         ["00"] = "sharp", ["01"] = "peak", ["02"] = "flat", ["03"] = "ebb", ["04"] = "other",
     };
 
-    /// <summary>ASSUMED: likewise.</summary>
+    /// <summary>The meaning of each work state code. These values are also assumed.</summary>
     public static IReadOnlyDictionary<string, string> WorkStates { get; } = new Dictionary<string, string>
     {
         ["00"] = "idle", ["01"] = Working, ["02"] = "fault", ["03"] = "offline",
@@ -38,20 +38,20 @@ internal sealed class Tariff
 
     private double PositionHours => 24.0 / electric.Length;
 
-    /// <summary>Null where the input has no prices.</summary>
+    /// <summary>Reads the tariff. Returns null if the input has no prices.</summary>
     public static Tariff? Read(ModuleInput input, IReadOnlyDictionary<string, string> kinds)
     {
         var price = TolerantInput.Element(input, "car_price");
         if (price.ValueKind != JsonValueKind.Object) return null;
         var codes = TolerantInput.Member(price, "feeNo");
         var count = TolerantInput.Count(codes);
-        // A list of another length is one of half hours that is cut off, or goes on.
+        // A list of any other length is treated as a truncated or overlong list of half hours.
         var tariff = new Tariff(count is 24 or 96 or 144 or 288 or 1440 ? count : HalfHours);
         JsonElement before = default;
         for (var position = 0; position < Math.Min(count, tariff.electric.Length); position++)
         {
             var code = codes[position];
-            // A kind mostly holds for several positions.
+            // A kind usually applies to several consecutive positions.
             (tariff.electric[position], tariff.service[position]) = position > 0 && IsSame(code, before)
                 ? (tariff.electric[position - 1], tariff.service[position - 1])
                 : TolerantInput.Code(code) is { } known && kinds.TryGetValue(known, out var kind) ? (Fee(kind + "ElectricFee"), Fee(kind + "ServerFee"))
@@ -63,13 +63,13 @@ internal sealed class Tariff
 
         double? Fee(string name) => TolerantInput.Number(TolerantInput.Member(price, name));
 
-        // As it was written: half a character has no meaning that could be compared.
+        // Compare the raw bytes, because an unpaired surrogate cannot be decoded.
         static bool IsSame(JsonElement left, JsonElement right) => JsonMarshal.GetRawUtf8Value(left).SequenceEqual(JsonMarshal.GetRawUtf8Value(right));
     }
 
     /// <summary>
-    /// What a period's energy costs. The energy is spread evenly over the period, and so over the positions that the
-    /// period touches; a part whose position has no electricity price is not priced, a service fee that is absent is 0.
+    /// Returns the cost of a period's energy, which is spread evenly over the positions that the period covers. Energy in a position without an electricity
+    /// price is not priced. A missing service fee is 0.
     /// </summary>
     public (double Electricity, double Service, double PricedKwh) Price(DateTime start, double hours, double energyKwh)
     {

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Samples;
 /// </summary>
 internal static class TolerantInput
 {
-    /// <summary>The member; undefined where it is absent or nested deeper than JSON readers accept.</summary>
+    /// <summary>Returns a field of the input, or an undefined element if the field is absent or nested too deeply for the JSON reader.</summary>
     public static JsonElement Element(ModuleInput input, string name)
     {
         try
@@ -24,21 +24,21 @@ internal static class TolerantInput
         }
     }
 
-    /// <summary>The member of an object; undefined where the element is no object or lacks it.</summary>
+    /// <summary>Returns a field of an object, or an undefined element if the element is not an object or lacks the field.</summary>
     public static JsonElement Member(JsonElement element, string name) =>
         element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) ? value : default;
 
-    /// <summary>The entries of a list; none where the element is no list.</summary>
+    /// <summary>Returns the items of an array, or no items if the element is not an array.</summary>
     public static IEnumerable<JsonElement> Items(JsonElement element) =>
         element.ValueKind == JsonValueKind.Array ? element.EnumerateArray() : [];
 
-    /// <summary>How many entries a list has; 0 where the element is none.</summary>
+    /// <summary>Returns the length of an array, or 0 if the element is not an array.</summary>
     public static int Count(JsonElement element) => element.ValueKind == JsonValueKind.Array ? element.GetArrayLength() : 0;
 
-    /// <summary>An entry of a list; undefined where the list is not so long.</summary>
+    /// <summary>Returns an item of an array, or an undefined element if the array is too short.</summary>
     public static JsonElement Item(JsonElement element, int index) => index < Count(element) ? element[index] : default;
 
-    /// <summary>A finite number, written as a number or as text.</summary>
+    /// <summary>Reads a finite number that is written as a number or as a string.</summary>
     public static double? Number(JsonElement element)
     {
         double value;
@@ -59,7 +59,7 @@ internal static class TolerantInput
 
     public static double? Number(ModuleInput input, string name) => Number(Element(input, name));
 
-    /// <summary>Text, or a number's digits; null for all else.</summary>
+    /// <summary>Returns a string's value or a number's digits, and null for any other element.</summary>
     public static string? Text(JsonElement element)
     {
         switch (element.ValueKind)
@@ -73,7 +73,7 @@ internal static class TolerantInput
                 }
                 catch (InvalidOperationException)
                 {
-                    // An escaped lone surrogate is well-formed JSON but no text.
+                    // An escaped lone surrogate is well-formed JSON but not valid text.
                     return null;
                 }
 
@@ -82,12 +82,12 @@ internal static class TolerantInput
         }
     }
 
-    /// <summary>A two-digit code such as "01", also where it was written as 1 or "1"; null where there is none.</summary>
+    /// <summary>Reads a two-digit code such as "01", which may also be written as 1 or "1". Returns null if there is no code.</summary>
     public static string? Code(JsonElement element) => Text(element) is { Length: > 0 } text
         ? text.Length == 1 && char.IsAsciiDigit(text[0]) ? "0" + text : text
         : null;
 
-    /// <summary>A flag written as true, 1 or "1" (or their opposites).</summary>
+    /// <summary>Reads a flag that is written as true, 1 or "1", or as their opposites.</summary>
     public static bool? Flag(JsonElement element) => element.ValueKind switch
     {
         JsonValueKind.True => true,
@@ -104,7 +104,7 @@ internal static class TolerantInput
         return false;
     }
 
-    /// <summary>A wall clock time as written: a zone in the text is not applied.</summary>
+    /// <summary>Reads a wall-clock time as written. A time zone in the text is ignored.</summary>
     public static DateTime? Time(JsonElement element) =>
         element.ValueKind == JsonValueKind.String
         && DateTimeOffset.TryParse(Text(element), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
@@ -112,8 +112,8 @@ internal static class TolerantInput
             : null;
 
     /// <summary>
-    /// The member as rows of numbers, where it has at least one; a value that is not finite reads as missing (NaN).
-    /// The span is the window's own column: nothing is parsed.
+    /// Gets a field as rows of numbers, if it has at least one row. A non-finite value counts as missing (NaN). The series refers to the window's own
+    /// column, so nothing is parsed.
     /// </summary>
     public static bool TrySeries(ModuleInput input, string name, out NumericSeries series) =>
         input.TryGetSeries(name, out series)

@@ -24,13 +24,15 @@ internal static class AdminQueries
         };
     }
 
-    /// <summary>The schema's version.</summary>
+    /// <summary>Returns the schema version, and throws if there is no store.</summary>
     public static async ValueTask<int> RequireStoreAsync(StoreSession session) =>
         await Schema.ReadVersionAsync(session).ConfigureAwait(false) is > 0 and var version ? version : throw StoreChecks.NoStore(session.Location);
 
-    /// <summary>Inside a transaction, before anything is changed: there is a store, nobody uses it, and it gets this binary's schema.</summary>
-    /// <param name="force">Also where somebody uses it.</param>
-    /// <param name="mayForce">The order is one that can be forced.</param>
+    /// <summary>
+    /// Checks that the store exists and is unused, and migrates it to this binary's schema. Call this inside a transaction, before any change.
+    /// </summary>
+    /// <param name="force">True to continue even if the store is in use.</param>
+    /// <param name="mayForce">True if the command can be forced.</param>
     public static async ValueTask PrepareAsync(StoreSession session, bool force, bool mayForce)
     {
         await session.LockSchemaAsync(isStart: false).ConfigureAwait(false);
@@ -39,7 +41,7 @@ internal static class AdminQueries
         await Schema.MigrateAsync(session).ConfigureAwait(false);
     }
 
-    /// <summary>Inside a transaction.</summary>
+    /// <summary>Renews the store. Call this inside a transaction.</summary>
     public static async ValueTask<StoreRenewal> RenewAsync(StoreSession session, bool force)
     {
         await PrepareAsync(session, force, mayForce: true).ConfigureAwait(false);
@@ -57,7 +59,7 @@ internal static class AdminQueries
         return new StoreRenewal(before, after, shardCount);
     }
 
-    /// <summary>Inside a transaction.</summary>
+    /// <summary>Marks a source record to be skipped. Call this inside a transaction.</summary>
     public static async ValueTask<SkippedRecord> SkipAsync(StoreSession session, RecordAddress record, string by)
     {
         await PrepareAsync(session, force: false, mayForce: false).ConfigureAwait(false);

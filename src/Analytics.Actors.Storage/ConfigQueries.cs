@@ -49,7 +49,7 @@ internal static class ConfigQueries
         var read = session.QueryEach(
             "SELECT topic, partition, incarnation, version, from_offset FROM rules_from WHERE topic = $1 AND partition = $2 AND incarnation = $3",
             row => (new SourcePartition(row.Text(0), (int)row.Integer(2), (int)row.Integer(1)), new RulesFrom(row.Integer(3), row.Integer(4))), rows);
-        // In one order everywhere, so that two nodes never wait for each other's rows.
+        // All nodes lock the rows in the same order, which prevents deadlocks.
         foreach (var source in sources.Distinct().Order())
         {
             begin.Add(source.Topic, source.Partition, source.Incarnation);
@@ -64,7 +64,7 @@ internal static class ConfigQueries
 
     private static void Reroute(StoreSession session, long current)
     {
-        // First of all, in order: from here on nobody commits what he did by older rules, and what was committed before is seen below.
+        // Lock all shards first, in order. From here on, no node can commit work done under older rules, and the statements below see all earlier commits.
         session.Lock("SELECT 1 FROM shard ORDER BY shard FOR NO KEY UPDATE");
         session.Add("UPDATE shard SET rules = $1", current + 1);
         session.Add(

@@ -10,50 +10,50 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal static class CrashPoint
 {
-    /// <summary>The environment's variable: NAME or NAME:COUNT, the COUNT-th time that the place is reached.</summary>
+    /// <summary>The environment variable. Its value is NAME or NAME:COUNT, to crash when the point is reached for the COUNT-th time.</summary>
     public const string Variable = "ANALYTICS_CRASH_AT";
 
-    /// <summary>A group commit has been decided; its transaction has not begun.</summary>
+    /// <summary>A group commit is planned, but its transaction has not started.</summary>
     public const string CheckpointBeforeTransaction = "checkpoint.before-transaction";
-    /// <summary>In the transaction, the fences are passed; no other row is written.</summary>
+    /// <summary>The transaction has passed the fences, but has written no other row.</summary>
     public const string CheckpointAfterFence = "checkpoint.after-fence";
-    /// <summary>All rows are written; COMMIT has not been asked for.</summary>
+    /// <summary>All rows are written, but COMMIT has not been sent.</summary>
     public const string CheckpointBeforeCommit = "checkpoint.before-commit";
-    /// <summary>It has committed; the node does not know yet.</summary>
+    /// <summary>The transaction has committed, but the node does not know it yet.</summary>
     public const string CheckpointAfterCommit = "checkpoint.after-commit";
 
-    /// <summary>An entry's checkpoint has committed; it has not been sent.</summary>
+    /// <summary>An outbox entry's checkpoint has committed, but the entry has not been sent.</summary>
     public const string OutboxBeforeSend = "outbox.before-send";
-    /// <summary>The broker has an entry; its acknowledgement has not been handled.</summary>
+    /// <summary>The broker has received an entry, but its acknowledgement has not been handled.</summary>
     public const string OutboxSent = "outbox.sent";
-    /// <summary>Acknowledgements are known; the checkpoint that removes their entries has not begun.</summary>
+    /// <summary>Acknowledgements have arrived, but the checkpoint that removes their entries has not started.</summary>
     public const string OutboxBeforeRemoval = "outbox.before-removal";
 
-    /// <summary>Shards were taken away; their last checkpoint has not begun.</summary>
+    /// <summary>Shards were revoked, but their last checkpoint has not started.</summary>
     public const string HandoverBeforeLastCheckpoint = "handover.before-last-checkpoint";
-    /// <summary>The last checkpoint has committed; the group does not know that the shard is released.</summary>
+    /// <summary>The last checkpoint has committed, but the group does not know that the shard is released.</summary>
     public const string HandoverBeforeRelease = "handover.before-release";
 
-    /// <summary>A takeover has raised the epoch, and read nothing.</summary>
+    /// <summary>A takeover has raised the epoch, but has read nothing.</summary>
     public const string TakeoverAfterEpoch = "takeover.after-epoch";
-    /// <summary>A takeover has read the shard; no record of it has been processed.</summary>
+    /// <summary>A takeover has read the shard, but none of its records has been processed.</summary>
     public const string TakeoverAfterReading = "takeover.after-reading";
-    /// <summary>Rows of stations that records wait for are read; the shard does not have them.</summary>
+    /// <summary>The rows of stations with waiting records are read, but the shard has not received them.</summary>
     public const string StationsLoading = "stations.loading";
-    /// <summary>A page of the search for owed calls and timers is read; the shard does not have it.</summary>
+    /// <summary>A page of the scan for pending calls and timers is read, but the shard has not received it.</summary>
     public const string RecoverySearching = "recovery.searching";
 
-    /// <summary>Records of a source are taken apart; no shard has them.</summary>
+    /// <summary>Source records are decoded, but no shard has received them.</summary>
     public const string SourceRead = "source.read";
 
-    /// <summary>A module's code has been given its input.</summary>
+    /// <summary>A module's code has received its input.</summary>
     public const string ModuleRunning = "module.running";
 
     private static bool isArmed;
     private static string armedAt = "";
     private static int left;
 
-    /// <summary>All names, in the order of a record's path.</summary>
+    /// <summary>All crash point names, in the order of a record's path.</summary>
     public static IReadOnlyList<string> Names { get; } =
     [
         SourceRead, StationsLoading, ModuleRunning,
@@ -63,8 +63,8 @@ internal static class CrashPoint
     ];
 
     /// <summary>
-    /// Arms the point that the variable names, once, before the node starts. Null or empty: none. Returns what is wrong with
-    /// the value; null where nothing is.
+    /// Arms the crash point that the value names, or none if the value is null or empty. Call this once, before the node starts. Returns an error message
+    /// if the value is invalid, and otherwise null.
     /// </summary>
     public static string? Arm(string? value)
     {
@@ -81,7 +81,7 @@ internal static class CrashPoint
         return null;
     }
 
-    /// <summary>The place has been reached: where it is the armed one, for the armed time, this does not return.</summary>
+    /// <summary>Reports that a point was reached. Does not return if the point is armed and has been reached the configured number of times.</summary>
     public static void Reached(string point)
     {
         if (isArmed) Count(point);
@@ -92,7 +92,7 @@ internal static class CrashPoint
         if (point != armedAt || Interlocked.Decrement(ref left) != 0) return;
         using var self = Process.GetCurrentProcess();
         self.Kill();
-        // The signal ends every thread; this one goes no further in the meantime.
+        // The signal ends every thread. This thread must not continue in the meantime.
         Thread.Sleep(Timeout.Infinite);
     }
 }

@@ -12,7 +12,7 @@ internal static class DeadLetters
         record_timestamp_ms, time_ms, length, checksum, replay_of_shard, replay_of_number, state, changed_by, changed_ms
         """;
 
-    /// <summary>The new letters of some checkpoints.</summary>
+    /// <summary>Inserts the new dead letters of a group of checkpoints.</summary>
     public static void Add(StoreSession session, IEnumerable<DeadLetter> letters)
     {
         var insert = session.Each($"""
@@ -29,7 +29,7 @@ internal static class DeadLetters
         }
     }
 
-    /// <summary>What one checkpoint changes and deletes, after its new letters.</summary>
+    /// <summary>Applies one checkpoint's changes and deletions. Call this after inserting its new dead letters.</summary>
     public static void Change(StoreSession session, ShardCheckpoint checkpoint)
     {
         foreach (var change in checkpoint.DeadLettersChanged)
@@ -43,7 +43,7 @@ internal static class DeadLetters
         Delete("number", expired.BelowNumber);
         if (expired.BeforeMs == long.MinValue) return;
         Delete("time_ms", expired.BeforeMs);
-        // Those of shards that are no more.
+        // Also delete the expired dead letters of shards that no longer exist.
         session.Add(
             """
             DELETE FROM dead_letter WHERE (shard, number) IN (SELECT shard, number FROM dead_letter, store

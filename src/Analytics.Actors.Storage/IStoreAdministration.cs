@@ -9,25 +9,25 @@ namespace Analytics.Actors.Storage;
 /// <summary>The operator commands that work on a store without a running node. The store must exist, but need not be opened first.</summary>
 internal interface IStoreAdministration : IAsyncDisposable
 {
-    /// <summary>Looks, and changes nothing.</summary>
-    /// <exception cref="StoreRefusedException">There is no store, or one of a newer binary.</exception>
+    /// <summary>Describes the store without changing it.</summary>
+    /// <exception cref="StoreRefusedException">There is no store, or it belongs to a newer binary.</exception>
     ValueTask<StoreDescription> DescribeAsync(CancellationToken cancellation);
 
-    /// <summary>Writes one consistent moment of the store, also while nodes run.</summary>
-    /// <exception cref="StoreRefusedException">There is no store, or what the backup takes is not here.</exception>
+    /// <summary>Writes a consistent snapshot of the store. Nodes may be running.</summary>
+    /// <exception cref="StoreRefusedException">There is no store, or a prerequisite of the backup is missing.</exception>
     ValueTask BackUpAsync(Stream to, CancellationToken cancellation);
 
-    /// <summary>Puts a backup in the place of all that is there, or changes nothing. Before a node opens it, it has to be renewed.</summary>
-    /// <exception cref="StoreRefusedException">Nodes are connected, or it is no backup for this kind of database.</exception>
+    /// <summary>Atomically replaces the whole store with a backup. The store must be renewed before a node opens it.</summary>
+    /// <exception cref="StoreRefusedException">Nodes are connected, or the stream is not a backup for this kind of database.</exception>
     ValueTask RestoreAsync(Stream from, CancellationToken cancellation);
 
     /// <summary>
-    /// After a backup was restored: gives the store a new id, so that nobody takes its new outputs for repeats of those that
-    /// the restore took back; remembers where the outputs of the old id end; and raises every shard's epoch above any that
-    /// was ever given out, so that a node of before the restore can commit nothing. All in one transaction.
+    /// Renews the store after a restore, in one transaction. The store gets a new id, so that consumers do not mistake its new outputs for duplicates of
+    /// outputs that the restore rolled back. The renewal records where the outputs of the old id end. It also raises every shard's epoch above all epochs
+    /// ever issued, so that no node from before the restore can commit.
     /// </summary>
-    /// <param name="force">Also while nodes are connected; they are fenced and have to be started again.</param>
-    /// <exception cref="StoreRefusedException">Nodes are connected, there is no store, or one of a newer binary.</exception>
+    /// <param name="force">True to renew even while nodes are connected. Those nodes are fenced and must be restarted.</param>
+    /// <exception cref="StoreRefusedException">Nodes are connected, there is no store, or it belongs to a newer binary.</exception>
     ValueTask<StoreRenewal> RenewAsync(bool force, CancellationToken cancellation);
 
     /// <summary>Marks a source record, so that the nodes turn it into a dead letter without decoding it.</summary>
@@ -40,7 +40,7 @@ internal interface IStoreAdministration : IAsyncDisposable
 /// <param name="Place">The file path, or the database and host. It contains no secret.</param>
 internal sealed record StoreDescription(string Kind, string Place, string StoreId, string Group, int SchemaVersion, IReadOnlyList<ShardDescription> Shards)
 {
-    /// <summary>The ids that the store had before it was renewed.</summary>
+    /// <summary>The ids that the store had before its renewals.</summary>
     public IReadOnlyList<string> EarlierIds { get; init; } = [];
 }
 
@@ -56,13 +56,13 @@ internal sealed record StoreRenewal(string Before, string After, int Shards);
 internal static class Renewals
 {
     /// <summary>
-    /// Above every epoch that was given out after the backup, of which the restored database knows nothing: takeovers count
-    /// up by one from the last renewal's time, and none takes less than a millisecond on average.
+    /// Returns an epoch above every epoch that was issued after the backup, which the restored database does not know. Takeovers increment the epoch by
+    /// one, starting from the time of the last renewal, and take at least a millisecond on average.
     /// </summary>
     public static long EpochAbove(long stored, DateTimeOffset now) => Math.Max(stored, now.ToUnixTimeMilliseconds()) + 1;
 
-    /// <summary>Where the runs of a store end: each shard's state tells its next sequences.</summary>
-    /// <param name="shards">All shards, with their state as the last checkpoint wrote it.</param>
+    /// <summary>Returns the end of each output stream of a store, from the next sequence numbers in the shard states.</summary>
+    /// <param name="shards">All shards, with their state as of the last checkpoint.</param>
     public static List<EarlierStream> EndsOf(string storeId, IEnumerable<(int Shard, byte[] State)> shards)
     {
         List<EarlierStream> ends = [new(new OriginStream(storeId, new ShardId(0), "", 0), 0)];

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Storage;
 /// <summary>The SQL for cluster formation, the lease and removed members. Methods that write must run inside a transaction.</summary>
 internal static class MembershipQueries
 {
-    /// <summary>Of two nodes that find nobody at the same time the second one waits here for what the first one has decided.</summary>
+    /// <summary>If two nodes find no cluster at the same time, the second waits on this lock for the first node's decision.</summary>
     private const string Lock = "SELECT 1 FROM cluster_founder FOR UPDATE";
 
     // After a database outage, the heartbeats of all nodes are old. A node of an earlier release must still count as running then.
@@ -48,7 +48,7 @@ internal static class MembershipQueries
         foreach (var member in members) session.Add("UPDATE cluster_node SET removed = member WHERE member = $1", member);
     }
 
-    /// <summary>Nodes that run with a schema of before the membership, by name.</summary>
+    /// <summary>Returns the names of the running nodes in a schema that predates the membership columns.</summary>
     public static ValueTask<List<string>> ReadEarlierNodesAsync(StoreSession session) =>
         session.ReadAsync($"SELECT node FROM cluster_node WHERE {Alive(session)} ORDER BY node", row => row.Text(0));
 
@@ -57,7 +57,7 @@ internal static class MembershipQueries
         session.Query(
             $"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.ChangeLog} AND {Alive(session, EarlierNodeGraceMs)}", row => row.Text(0));
 
-    /// <summary>The condition of a node that has been heard of lately, and has neither ended nor been declared down.</summary>
+    /// <summary>Returns the SQL condition for a node that has sent a recent heartbeat and has neither left nor been declared down.</summary>
     private static string Alive(StoreSession session, long silentMs = NodeRow.VanishedAfterMs) =>
         $"state IN ({(int)NodeState.Starting}, {(int)NodeState.Running}, {(int)NodeState.Leaving}) AND {session.NowMs} - seen_ms <= {silentMs}";
 }

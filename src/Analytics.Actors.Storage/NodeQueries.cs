@@ -6,7 +6,7 @@ namespace Analytics.Actors.Storage;
 /// <summary>The SQL for node registrations and cluster events. Methods that write must run inside a transaction.</summary>
 internal static class NodeQueries
 {
-    /// <summary>Characters of superseded sessions that a row keeps: some fifty of them.</summary>
+    /// <summary>The maximum length of a row's list of superseded sessions, which is about fifty sessions.</summary>
     private const int SupersededMax = 1_700;
 
     public static ValueTask<IReadOnlyList<NodeRow>> RegisterAsync(StoreSession session, NodeEntry entry)
@@ -56,9 +56,9 @@ internal static class NodeQueries
 
     public static async ValueTask<IReadOnlyList<ShardId>> FenceAsync(StoreSession session, string node, string by)
     {
-        // In the order in which a group commit takes its locks, or the two could wait for each other.
+        // Lock in the same order as a group commit, to prevent deadlocks.
         session.Lock("SELECT 1 FROM shard WHERE owner = $1 ORDER BY shard FOR NO KEY UPDATE", node);
-        // Released stays as it is: a shard that was not released in order is still one whose calls may have to be counted.
+        // The released flag stays unchanged, because the calls of a shard that was not released gracefully may still have to be counted.
         var fenced = await session.ReadAsync(
             $"UPDATE shard SET {ChangeLogRows.RaiseEpoch}, owner = '' WHERE owner = $1 RETURNING shard", row => row.Shard(0), node).ConfigureAwait(false);
         fenced.Sort();
@@ -69,7 +69,7 @@ internal static class NodeQueries
 
     public static void Append(StoreSession session, IReadOnlyList<ClusterEvent> events)
     {
-        // Numbers are given before the commit: without the lock a reader could see 11 before 10, and never look for 10 again.
+        // Numbers are assigned before the commit. Without the lock, a reader could see event 11 before event 10 and would never read 10.
         session.Lock("LOCK TABLE cluster_event IN SHARE ROW EXCLUSIVE MODE");
         foreach (var happened in events)
         {
@@ -101,7 +101,7 @@ internal static class NodeQueries
                     row.Text(2), row.Text(3), row.IsNull(4) ? null : row.Shard(4),
                     row.IsNull(5) ? null : row.Integer(5), row.Key(6), row.Key(7))),
             limit, after ?? 0L).ConfigureAwait(false);
-        // The newest ones were asked for, and they come in order too.
+        // The query for the newest events returns them in descending order.
         if (after is null) events.Reverse();
         return events;
     }

@@ -7,7 +7,10 @@ namespace Analytics.Actors.Storage;
 /// <summary>Migrates a database to this binary's schema version, and pins the store's id, group and shard count.</summary>
 internal static class Schema
 {
-    /// <summary>Inside a transaction. Of nodes that open one database at the same time the first creates everything; the others find it done.</summary>
+    /// <summary>
+    /// Migrates and pins the store. Call this inside a transaction. If several nodes open a database concurrently, the first creates everything and the
+    /// others find it complete.
+    /// </summary>
     public static async ValueTask<StoreIdentity> OpenAsync(StoreSession session, string group, int shardCount)
     {
         await session.LockSchemaAsync(isStart: true).ConfigureAwait(false);
@@ -15,7 +18,7 @@ internal static class Schema
         return await PinAsync(session, group, shardCount).ConfigureAwait(false);
     }
 
-    /// <summary>The last migration applied; 0 for a database that is not ours yet.</summary>
+    /// <summary>Returns the number of the last applied migration, or 0 if the database has no store yet.</summary>
     public static async ValueTask<int> ReadVersionAsync(StoreSession session)
     {
         if ((await session.ReadAsync(session.VersionTableQuery, row => true).ConfigureAwait(false)).Count == 0) return 0;
@@ -26,7 +29,7 @@ internal static class Schema
         return applied.Version;
     }
 
-    /// <summary>Inside a transaction that holds the lock.</summary>
+    /// <summary>Applies the missing migrations. Call this inside a transaction that holds the schema lock.</summary>
     public static async ValueTask MigrateAsync(StoreSession session)
     {
         await session.ApplyAsync(Migrations.VersionTable).ConfigureAwait(false);
@@ -35,7 +38,7 @@ internal static class Schema
             StoreChecks.RequireNoEarlierNodes(session.Location, await MembershipQueries.ReadEarlierNodesAsync(session).ConfigureAwait(false));
         foreach (var migration in Migrations.All.Where(migration => migration.Number > version))
         {
-            // A backup of before this step, put back over a database of after it, may leave the step's tables there.
+            // Restoring a backup from before this migration over a newer database may leave the migration's tables behind.
             if (version > 0) foreach (var table in migration.Tables) session.Add($"DROP TABLE IF EXISTS {table}");
             await session.ApplyAsync(migration).ConfigureAwait(false);
             session.Add("INSERT INTO schema_version (version, name, applied_by) VALUES ($1, $2, $3)", migration.Number, migration.Name, Migrations.Binary);

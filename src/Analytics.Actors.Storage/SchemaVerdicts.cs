@@ -12,7 +12,7 @@ internal static class SchemaVerdicts
     private const string Prefix = "schema ", Known = "known";
     private const long KeptMs = 14L * 24 * 3_600_000;
 
-    /// <summary>Inside a transaction.</summary>
+    /// <summary>Returns the verdict for a slot, and stores a new one if none covers the slot. Call this inside a transaction.</summary>
     public static async ValueTask<SchemaVerdict> DecideAsync(StoreSession session, string schema, long slot, bool isKnown)
     {
         await session.LockSchemaAsync(isStart: true).ConfigureAwait(false);

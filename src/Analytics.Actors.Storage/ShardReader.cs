@@ -10,9 +10,8 @@ internal static class ShardReader
     private const string DedupColumns = "log_topic, log_partition, source, highest_offset, highest_index, highest_ordinal, applied_count, applied_hash";
 
     /// <summary>
-    /// Everything comes from one snapshot, which the caller holds, the checkpoint's number too. Where yet another owner has taken over and
-    /// committed since <paramref name="epoch"/> was raised, the snapshot is whole all the same, and the first
-    /// checkpoint under this epoch is fenced.
+    /// Reads a shard, including its checkpoint number, from one snapshot that the caller holds. If another owner has taken over and committed since
+    /// <paramref name="epoch"/> was raised, the snapshot is still consistent, and the first checkpoint under this epoch is fenced.
     /// </summary>
     public static async ValueTask<RecoveredShard> ReadAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedInOrder)
     {
@@ -58,13 +57,13 @@ internal static class ShardReader
         return found;
     }
 
-    /// <param name="withState">False: it is left empty.</param>
+    /// <param name="withState">False to leave the state of each entity empty.</param>
     public static async ValueTask<IReadOnlyList<EntityState>> ReadPageAsync(
         StoreSession session, ShardId shard, EntityKind kind, string? after, int limit, bool withState = true)
     {
         var columns = $"kind, key{(withState ? ", state" : "")}";
         Func<ISqlRow, EntityState> entity = withState ? Entity : row => new EntityState((EntityKind)row.Integer(0), row.Key(1), []);
-        // Every key comes after "", but for itself: the first page has a statement of its own.
+        // The first page needs its own statement, because a comparison with "" would skip the empty key.
         return after is null
             ? await session.ReadAsync(
                 $"SELECT {columns} FROM entity WHERE shard = $1 AND kind = $2 ORDER BY key LIMIT $3", entity,

@@ -7,12 +7,12 @@ namespace Analytics.Actors.Storage;
 internal static class SourceQueries
 {
     /// <summary>
-    /// Writes the changed ones, by the rule of <see cref="PartitionRow.MayReplace"/>: a node that has not yet heard of a
-    /// recreated topic would otherwise put the old incarnation back, and marks would swallow new records. Returns all.
+    /// Writes the changed rows according to <see cref="PartitionRow.MayReplace"/>, and returns all rows. Without that rule, a node that does not yet know
+    /// of a re-created topic would restore the old incarnation, and deduplication would drop new records.
     /// </summary>
     public static ValueTask<IReadOnlyList<PartitionRow>> UpdateAsync(StoreSession session, IReadOnlyList<PartitionRow> changed)
     {
-        // In one order everywhere, so that two nodes never wait for each other's rows.
+        // All nodes lock the rows in the same order, which prevents deadlocks.
         foreach (var source in changed.OrderBy(source => source.Partition))
         {
             session.Add(

@@ -17,13 +17,13 @@ internal readonly struct SqlValue
     {
         Integer, Long,
 
-        /// <summary>A number or nothing.</summary>
+        /// <summary>A nullable integer.</summary>
         Optional, Boolean, Real, Text, Key, Bytes,
     }
 
     public Kind Type { get; }
 
-    /// <summary>Of the types up to <see cref="Kind.Boolean"/>; null where there is none.</summary>
+    /// <summary>The value for the types up to <see cref="Kind.Boolean"/>, or null if an optional value is absent.</summary>
     public long? Number => Type == Kind.Optional ? (long?)reference : number;
     public double Real => BitConverter.Int64BitsToDouble(number);
     public string? Text => reference is PooledBuffer buffer ? Encoding.UTF8.GetString(buffer.Written) : (string?)reference;
@@ -38,7 +38,9 @@ internal readonly struct SqlValue
     /// <summary>Like <see cref="TextIn"/>, but for bytes. An empty buffer means null.</summary>
     public static SqlValue BytesIn(PooledBuffer buffer) => new(Kind.Bytes, buffer.Written.IsEmpty ? null : buffer);
 
-    /// <summary>A text that may hold U+0000, which PostgreSQL's text cannot: there the column has its bytes.</summary>
+    /// <summary>
+    /// Creates a text value that may contain U+0000. PostgreSQL's text type cannot store that character, so its column holds the UTF-8 bytes.
+    /// </summary>
     public static SqlValue Key(string text) => new(Kind.Key, text);
 
     public static implicit operator SqlValue(int value) => new(Kind.Integer, value);

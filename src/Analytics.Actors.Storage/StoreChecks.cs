@@ -8,8 +8,8 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal static class StoreChecks
 {
-    /// <param name="database">How the database is called in messages: a path, or a name and a host.</param>
-    /// <param name="version">The last migration applied, by its name and by the binary that applied it.</param>
+    /// <param name="database">The name of the database in messages: a path, or a name and a host.</param>
+    /// <param name="version">The number of the last applied migration. The next parameters give its name and the binary that applied it.</param>
     public static void RequireKnownVersion(string database, long version, string? name, string? by)
     {
         if (version <= Migrations.Latest) return;
@@ -18,7 +18,7 @@ internal static class StoreChecks
             + $"{Migrations.Binary} supports versions up to {Migrations.Latest}. Use {by} or later.");
     }
 
-    /// <param name="nodes">Those that are alive, by name.</param>
+    /// <param name="nodes">The names of the running nodes of an earlier release.</param>
     public static void RequireNoEarlierNodes(string database, IReadOnlyList<string> nodes)
     {
         if (nodes.Count == 0) return;
@@ -39,7 +39,10 @@ internal static class StoreChecks
         if (pinnedShardCount != shardCount) throw StoreRefusedException.ShardCountMismatch(database, (int)pinnedShardCount, shardCount);
     }
 
-    /// <summary>A running node stamps its outputs with the store id that it was started with, and divides stations among as many shards.</summary>
+    /// <summary>
+    /// Throws if the store id or the shard count has changed. A running node labels its outputs and assigns stations to shards with the values from its
+    /// start.
+    /// </summary>
     public static void RequireSameStore(string database, (string Id, int Shards) opened, (string Id, int Shards) stored)
     {
         if (stored == opened) return;
@@ -53,7 +56,7 @@ internal static class StoreChecks
     public static StoreRefusedException NoStore(string database) =>
         new($"No store was found in {database}. The first node that starts with this database creates the store.");
 
-    /// <param name="mayForce">The order is one that can be carried out all the same.</param>
+    /// <param name="mayForce">True if the command can be forced.</param>
     public static StoreRefusedException NodesConnected(string database, bool mayForce) =>
         new($"Nodes are still using {database}. Stop them first."
             + (mayForce ? " To renew the store anyway, pass --force. Running nodes are then fenced and must be restarted." : ""));

@@ -1,6 +1,6 @@
 using Analytics.Actors.Node.Tuning;
 
-// The executable: every verb, in a process whose native heap is bounded before it has threads of its own.
+// The entry point of all commands. It limits the native heap before the program starts its own threads.
 using Analytics.Actors.Tool.Cli;
 
 if (args is ["node", ..]) CollectorMode.Select();

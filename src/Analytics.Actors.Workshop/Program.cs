@@ -1,6 +1,6 @@
 using Analytics.Actors.Node.Tuning;
 
-// The program `analytics` with what works on it from outside; the script `analytics` at the root starts it for those verbs.
+// The `analytics` program plus the workshop commands. The `analytics` script in the repository root starts this program for those commands.
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Workshop;
 using Analytics.Actors.Workshop.Bench;

@@ -77,7 +77,7 @@ public class InputBenchmarks
 {
     private const int Stations = 50, Inputs = 1_000;
 
-    // 168 hours of 8 guns in two series, and two series of the station.
+    // 168 hours of two series for each of 8 guns, plus two station-level series.
     private readonly double[] numbers = new double[168 * (8 * 2 + 2)];
     private HotPath afterPush = null!, afterOther = null!;
 
@@ -131,7 +131,7 @@ public class CheckpointBenchmarks
     [GlobalSetup(Target = nameof(PlainUpserts))]
     public async Task SetUpPlain()
     {
-        // The store's own first use loads SQLite.
+        // Opening the store first loads the native SQLite library.
         await SetUpCommit();
         plain = new SqliteConnection($"Data Source={stores.PathOf("plain.db")};Pooling=False");
         plain.Open();
@@ -180,7 +180,7 @@ public class CheckpointBenchmarks
                 },
             ], default).AsTask();
 
-    /// <summary>The whole checkpoint of 250 stations that have changed, and not one row.</summary>
+    /// <summary>Measures a whole checkpoint of 250 changed stations, not a single row.</summary>
     [Benchmark]
     public void Save() => save.Run();
 }

@@ -16,13 +16,13 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
     public double BytesMax => bytesMax;
     public int Operations => operations;
 
-    /// <summary>What comes before each run and is no part of it.</summary>
+    /// <summary>Prepares a run. This work is not measured.</summary>
     public virtual void Prepare() { }
 
-    /// <summary>Does <see cref="Operations"/> operations, all on the caller's thread.</summary>
+    /// <summary>Performs <see cref="Operations"/> operations, all on the calling thread.</summary>
     public abstract void Run();
 
-    /// <summary>All of them, each ready to run. Tighten a limit as soon as the code allows it; never loosen one to make a test pass.</summary>
+    /// <summary>The factories of all hot paths, by name. Tighten a limit as soon as the code allows it. Never loosen a limit to make a test pass.</summary>
     public static IReadOnlyDictionary<string, Func<HotPath>> All { get; } = new Dictionary<string, Func<HotPath>>
     {
         ["split"] = () => new Split(bytesMax: 1),
@@ -60,7 +60,7 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
         }
     }
 
-    // Records are read at the times that they name.
+    // The clock follows the records' timestamps.
     private static RecordClock InTime(MixWorkload workload, int records) =>
         new(workload.TimeOf(0), recordsPerMs: records / (double)(workload.TimeOf(records) - workload.TimeOf(0)));
 

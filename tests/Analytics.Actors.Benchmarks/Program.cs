@@ -5,7 +5,7 @@ using BenchmarkDotNet.Jobs;
 using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
 
-// In this process: a project made for every benchmark would not know the repository's versions of packages.
+// Benchmarks run in-process, because a generated benchmark project would not have the repository's package versions.
 var config = DefaultConfig.Instance
     .AddJob(Job.Default.WithToolchain(InProcessEmitToolchain.Instance).WithWarmupCount(5).WithIterationCount(10))
     .AddDiagnoser(MemoryDiagnoser.Default);

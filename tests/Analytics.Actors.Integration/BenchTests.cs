@@ -51,7 +51,7 @@ public class BenchTests
         using var folder = new TestFolder();
         // The benchmark has so many runs that it cannot finish before the signal arrives.
         using var bench = Start(folder, "mix", "--records", "4000", "--stations", "50", "--runs", "1000");
-        // The node has its folder: broker and node run.
+        // The node's folder exists once the broker and the node are running.
         await Wait.UntilAsync(() => Left(folder).Count > 0, Limit, bench.State);
         var children = Children(bench.Id);
         children.ShouldNotBeEmpty();

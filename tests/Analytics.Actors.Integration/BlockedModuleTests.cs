@@ -26,12 +26,11 @@ public class BlockedModuleTests(ITestOutputHelper log)
     private static readonly TimeSpan BlockedFlow = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(120);
 
-    /// <summary>Differences below this are the machine's noise, not the system's.</summary>
+    /// <summary>Latency differences below this value are measurement noise.</summary>
     private static readonly TimeSpan Noise = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Where every place of a pool is blocked, it takes so long until that is believed; with the flow of these tests, that
-    /// is more than one record of a hundred.
+    /// The time needed to detect that all threads of a pool are blocked. At the record rate of these tests, that delay affects more than 1% of the records.
     /// </summary>
     private static readonly TimeSpan Stall = 1.5 * CallThreads.StallAfter;
 
@@ -89,7 +88,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
             stuck.Station.ShouldBe("stuck");
             stuck.Seconds.ShouldBeGreaterThanOrEqualTo(0.5);
 
-            // Its slot is taken: the next call of this station waits, that of the other one does not.
+            // The stuck call keeps its slot, so its station's next call waits. The other station's call does not wait.
             var calls = module.CallsOf("other");
             var second = await run.Producer.SendAsync(Timed, null, """[{"stationId":"stuck"},{"stationId":"other"}]""");
             await Wait.UntilAsync(() => module.CallsOf("other") > calls, ReadLimit, () => "the other station's call");
@@ -137,7 +136,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
         public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
         {
             calls.AddOrUpdate(input.Station, 1, (_, count) => count + 1);
-            // Code that does not look at its cancellation, as most does not.
+            // Like most module code, this code ignores the cancellation token.
             if (blocked.TryRemove(input.Station, out var gate)) gate.Wait();
             return ModuleResult.FromJson("""{"done":true}"""u8.ToArray());
         }
@@ -148,7 +147,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
         private readonly ManualResetEventSlim opened = new();
         private int holding;
 
-        /// <summary>Calls that hold their thread here now.</summary>
+        /// <summary>The number of calls that are currently blocked at this gate.</summary>
         public int Holding => Volatile.Read(ref holding);
 
         public void Wait()
@@ -216,8 +215,8 @@ public class BlockedModuleTests(ITestOutputHelper log)
         }
 
         /// <summary>
-        /// A record of one station every few milliseconds, the stations in turn, while the first so many are blocked from
-        /// their next call on until the end. The p99 of the others, from a record's acknowledgement to its upload read back.
+        /// Sends a single-station record every few milliseconds, cycling through the stations. The first <paramref name="blocked"/> stations are blocked
+        /// from their next call until the end. Returns the p99 latency of the other stations, from a record's acknowledgement until its upload is read.
         /// </summary>
         public async Task<TimeSpan> FlowAsync(TimeSpan duration, int blocked)
         {
@@ -234,7 +233,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
                 }
 
                 var uploads = await UploadsOfAsync(measured);
-                // They were blocked all the time, or the test would show nothing.
+                // The test is meaningful only if the calls were blocked for the whole time.
                 gate.Holding.ShouldBe(blocked);
                 Node.Host.Running!.Pool!.RunningCount.ShouldBe(blocked);
                 gate.Release();

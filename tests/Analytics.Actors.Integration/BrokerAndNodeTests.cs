@@ -38,7 +38,7 @@ public class BrokerAndNodeTests
             {
                 await processes.BrokerDownAsync(broker);
                 await flow.AtLeastAsync(flow.Count + 60);
-                // Records for the partitions that it leads wait, if it leads some; the others go on.
+                // Records wait for the partitions that this broker leads, if it leads any. Other records continue.
                 waited += flow.Unacknowledged;
                 await processes.BrokerUpAsync(broker);
                 await flow.AllAcknowledgedAsync();
@@ -57,7 +57,7 @@ public class BrokerAndNodeTests
         (await processes.StopNodeAsync()).ShouldBe(0, processes.Node.State());
         await CheckMarksAsync(processes.Database, sent);
 
-        // Only prices come now: what the modules know of the grid is from before the stop.
+        // Only prices are sent from here on, so the modules' grid data must come from the state that was stored before the stop.
         await processes.StartNodeAsync();
         foreach (var stations in Stations.Chunk(StationsPerRecord))
             sent.Add(await SentRecord.SendAsync(processes.Producer, Price, PriceJson(stations), stations));
@@ -72,7 +72,7 @@ public class BrokerAndNodeTests
         await CheckMarksAsync(processes.Database, sent);
     }
 
-    // Every station gets its grid, and both results that guidance requires.
+    // Gives every station its grid and both results that the guidance module requires.
     private static async Task<List<SentRecord>> WarmUpAsync(NodeProcesses processes)
     {
         List<SentRecord> sent = [new(await processes.SendCalendarAsync(), [], IsFlow: false)];
@@ -106,7 +106,7 @@ public class BrokerAndNodeTests
         ];
     }
 
-    /// <summary>Each record of the flow gave one batch of both modules, and one of guidance, which builds on them, all with all stations.</summary>
+    /// <summary>Checks that each record of the flow produced one complete batch for each of the two modules and for the dependent guidance module.</summary>
     private static async Task CheckUploadsAsync(NodeProcesses processes, IReadOnlyList<SentRecord> sent)
     {
         var flowed = sent.Where(record => record.IsFlow).ToList();
@@ -114,7 +114,7 @@ public class BrokerAndNodeTests
 
         var records = processes.Reader.Records;
         records.Where(record => record.Topic == NodeProcesses.DeadLetters).ShouldBeEmpty();
-        // Sent twice is allowed after a crash, as long as the origin tells; what it says is the same then.
+        // An upload may be repeated after a crash, but uploads with the same origin must have the same content.
         foreach (var repeats in records.GroupBy(record => (record.Topic, record.Origin.ShouldNotBeNull())))
         {
             repeats.Select(record => Convert.ToBase64String(record.Value)).Distinct().Count().ShouldBe(1, repeats.Key.ToString());
@@ -124,7 +124,7 @@ public class BrokerAndNodeTests
     private static Task<Dictionary<string, Upload>> UploadsOfAsync(NodeProcesses processes, string topic, IReadOnlyList<SentRecord> records) =>
         UploadsOfAsync(processes, topic, records.ToDictionary(record => record.Record.BatchId, record => (IReadOnlyCollection<string>)record.Stations));
 
-    /// <summary>Waits for the uploads of these batches, and checks that each is one, with all of its stations.</summary>
+    /// <summary>Waits for the uploads of these batches, and checks that each batch has one upload with all its stations.</summary>
     private static async Task<Dictionary<string, Upload>> UploadsOfAsync(
         NodeProcesses processes, string topic, Dictionary<string, IReadOnlyCollection<string>> batches)
     {
@@ -148,7 +148,7 @@ public class BrokerAndNodeTests
     private static IEnumerable<Upload> Read(NodeProcesses processes, string topic) =>
         processes.Reader.Records.Where(record => record.Topic == topic).Select(Upload.Read);
 
-    /// <summary>The database's own account of what was applied, against the acknowledgements: the number of parts, and which.</summary>
+    /// <summary>Compares the count and digest of the applied station events in the database with the acknowledged records.</summary>
     private static async Task CheckMarksAsync(string database, IReadOnlyList<SentRecord> sent)
     {
         await using var store = new SqliteCheckpointStore(database);
@@ -168,7 +168,7 @@ public class BrokerAndNodeTests
 
             var recovered = await store.TakeOverAsync(new ShardId(shard), "the test", CancellationToken.None);
             recovered.ReleasedGracefully.ShouldBeTrue();
-            // What shards were about to tell each other waits for the next start.
+            // Unsent messages between shards stay in the outbox until the next start.
             recovered.Outbox.ShouldAllBe(entry => MessageChannel.Is(entry.Destination));
             var applied = new SortedDictionary<string, (long Count, ulong Hash)>(
                 recovered.DedupOffsets
@@ -204,7 +204,9 @@ public class BrokerAndNodeTests
             SourceProducer producer, string topic, string json, IReadOnlyList<string> stations, bool isFlow = false) =>
             new(await producer.SendAsync(topic, null, json), stations, isFlow);
 
-        /// <summary>A part stands at its station's first item; a global record is applied once by every shard.</summary>
+        /// <summary>
+        /// Returns the offsets of the shard's events. A station event has the index of its station's first item. Every shard applies a global record once.
+        /// </summary>
         public IEnumerable<EventOffset> PlacesOf(int shard)
         {
             if (Stations.Count == 0) return [new EventOffset(Record.Offset, 0, 0)];
@@ -263,7 +265,7 @@ public class BrokerAndNodeTests
             return Wait.UntilAsync(() => Count >= records, ReadLimit, () => $"{records} records are sent");
         }
 
-        /// <summary>All that has been sent by now.</summary>
+        /// <summary>Waits until all records sent so far are acknowledged.</summary>
         public Task AllAcknowledgedAsync()
         {
             lock (gate) return Task.WhenAll(sending.ToList()).WaitAsync(ReadLimit);

@@ -21,7 +21,7 @@ public class FairnessTests(ITestOutputHelper log)
     private const string BacklogModule = "backlog_module";
     private const int BacklogRecords = 1_000_000;
 
-    // The embedded broker keeps 5 MB of a partition.
+    // The embedded broker retains 5 MB per partition.
     private const int BacklogPartitions = 40;
     private const int BacklogStations = 500;
     private const int StationsPerRecord = 5;
@@ -90,12 +90,14 @@ public class FairnessTests(ITestOutputHelper log)
             }
             """), "fair.json").Configuration.ShouldNotBeNull();
 
-    // On a slow machine everything takes longer: one that waits behind the backlog waits for most of it. But with calls that is minutes on
-    // any machine, and one that waits for all that may be on the way to the shards waits for less.
+    // The limit scales with the machine's speed, because a starved record would wait for most of the backlog. The limit is capped because with calls the
+    // backlog takes minutes on any machine, and a record that waits only for the data in flight to the shards must also fail.
     private static TimeSpan LimitAt(double partsPerSecond) =>
         TimeSpan.FromSeconds(Math.Clamp(BacklogParts / 4 / Math.Max(1, partsPerSecond), FreshLimit.TotalSeconds, SlowFreshLimit.TotalSeconds));
 
-    /// <summary>How long the slowest fresh record took beside the backlog, and how many parts a second flowed of that with and without fresh records.</summary>
+    /// <summary>
+    /// Returns the latency of the slowest fresh record, and the backlog's throughput in station events per second with and without fresh records.
+    /// </summary>
     private async Task<(TimeSpan Worst, double Together, double Alone)> MeasureAsync(PipelineConfiguration pipeline, bool calls)
     {
         using var folder = new TestFolder();
@@ -118,7 +120,7 @@ public class FairnessTests(ITestOutputHelper log)
         var together = await RateAsync(node, async () =>
         {
             using var timer = new PeriodicTimer(FreshEvery);
-            // A fast node would be at the backlog's end before that: while a record is sent there is a tenth of it left.
+            // A fast node could drain the backlog early, so fresh records are sent only while a tenth of the backlog remains.
             for (var flow = Stopwatch.StartNew(); flow.Elapsed < Together && await AppliedAsync(node, Backlog) < BacklogParts * 9 / 10
                 && await timer.WaitForNextTickAsync();)
                 sent.Add(producer.SendAsync(Fresh, null, $$"""{"stationId":"fresh-{{sent.Count % FreshStations}}"}"""));
@@ -135,7 +137,7 @@ public class FairnessTests(ITestOutputHelper log)
             Limit, () => $"{uploads.Count} uploads\n{string.Join('\n', node.Log.Lines)}");
         await ended.CancelAsync();
         await watching;
-        // The n-th record counts as applied when n are: none of them waited longer than the longest of these.
+        // The n-th record counts as applied when n records are applied. No record waited longer than the longest of these delays.
         var delays = records.Select((record, index) => applied[index] - Stopwatch.GetElapsedTime(0, record.AckTicks)).Order().ToList();
         var uploaded = records.Select(record => Stopwatch.GetElapsedTime(record.AckTicks, uploads[record.BatchId])).Order().ToList();
         log.WriteLine(string.Create(CultureInfo.InvariantCulture,
@@ -143,11 +145,11 @@ public class FairnessTests(ITestOutputHelper log)
                 + $"acknowledgement to state at most {delays[^1].TotalMilliseconds:0} ms, to upload p50 {uploaded[uploaded.Count / 2].TotalMilliseconds:0}, "
                 + $"at most {uploaded[^1].TotalMilliseconds:0} ms"));
         (await node.Host.StopAsync()).ShouldBeEmpty();
-        // With calls the two checkpoints before the upload hold the results of the backlog too.
+        // With calls, the two checkpoints before the upload also hold the backlog's results, so the time until a record is applied is used instead.
         return (calls ? delays[^1] : uploaded[^1], together, alone);
     }
 
-    // When the first, the second, ... fresh record was in its station's state, on the clock of the acknowledgements.
+    // Records when each successive fresh record was applied, on the same clock as the acknowledgements.
     private static async Task WatchAsync(TestNode node, List<TimeSpan> applied, CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));

@@ -27,15 +27,15 @@ public class LoadTests(ITestOutputHelper output)
 {
     private const int Stations = 1_000;
     private const double Rate = 5_000;
-    // Of the best ten seconds: other work on the machine can make some of them slow, a node that is slow makes all of them slow.
+    // The rate applies to the best ten seconds. Other load on the machine slows down some intervals, but a slow node slows down all of them.
     private const double LeastRate = 4_900;
     private const double LeastSeconds = 10;
     private const int Shards = 16;
     private const int Partitions = 8;
     private const int LagMax = 4_000;
-    // Some twenty of them are code that was compiled ahead.
+    // About 20 MB of this is ahead-of-time compiled code.
     private const double MegabytesMax = 370;
-    // Five healthy runs grew by -11 to 17; one that lost 1 MB a second by 60.
+    // Five healthy runs grew by -11 to 17 MB. A run that leaked 1 MB per second grew by 60 MB.
     private const double GrowthMax = 35;
     private static readonly TimeSpan LagAgeMax = TimeSpan.FromMilliseconds(700);
     private static readonly TimeSpan[] Flows = [TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(40)];
@@ -89,7 +89,7 @@ public class LoadTests(ITestOutputHelper output)
         var next = 0;
         foreach (var duration in Flows)
         {
-            // How far the router is behind, and when that was seen: what is not known is too much.
+            // The node's lag, and when it was observed. An outdated observation counts as too much lag.
             var lag = 0L;
             var lagSeen = Stopwatch.GetTimestamp();
             using var ended = new CancellationTokenSource();
@@ -104,7 +104,7 @@ public class LoadTests(ITestOutputHelper output)
             if (flow.IsRunning) began = Interlocked.Read(ref acknowledged);
             while (!flow.IsRunning || flow.Elapsed < goal)
             {
-                // The fleet's time rests with its flow.
+                // The fleet's clock stops while the flow is paused.
                 var nowMs = DemoFeed.NowMs - rested;
                 if (!flow.IsRunning && nowMs >= fleet.FlowFromMs)
                 {
@@ -126,7 +126,7 @@ public class LoadTests(ITestOutputHelper output)
 
                 if (flow.IsRunning && flow.Elapsed.TotalSeconds >= course.Count)
                     course.Add((flow.Elapsed.TotalSeconds, flowed + Interlocked.Read(ref acknowledged) - began));
-                // The embedded broker forgets what is beyond 5 MB of a partition.
+                // The embedded broker retains only 5 MB per partition.
                 await Wait.UntilAsync(
                     () => Interlocked.Read(ref lag) < LagMax && Stopwatch.GetElapsedTime(Interlocked.Read(ref lagSeen)) < LagAgeMax
                         && producer.InFlightCount < 2_000, DrainLimit, node.State);
@@ -176,7 +176,7 @@ public class LoadTests(ITestOutputHelper output)
         var pipeline = ShippedPipeline.Read();
         foreach (var module in new[] { "evaluation_model", "station_guidance" })
             pipeline.Module(module).Add("trigger", new JsonObject { ["event"] = false, ["interval"] = "20s" });
-        // What these remember of each station grows for weeks.
+        // The per-station state of these modules keeps growing for weeks.
         foreach (var module in new[] { "pv_prediction", "SOH_model", "electricity_price", "thermal_management", "customer_mining" })
             pipeline.Module(module)["enabled"] = false;
         // The limits describe processing. The result history has its own benchmark.
@@ -198,7 +198,7 @@ public class LoadTests(ITestOutputHelper output)
         }
     }
 
-    // Once a second the node's memory, ten times a second how far its router is behind.
+    // Samples the node's memory once per second and its lag ten times per second.
     private static async Task WatchAsync(int process, HttpClient http, List<double> megabytes, Action<long> lag, CancellationToken cancellation)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));

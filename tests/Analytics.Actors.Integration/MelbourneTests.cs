@@ -44,7 +44,7 @@ public class MelbourneTests
     private static IEnumerable<IGrouping<int, ReplayRecord>> ReadDays()
     {
         var begin = new DateTime(2023, 4, 1);
-        // The last push is that of the last midnight.
+        // The last push happens at the last midnight.
         var options = new ReplayOptions { HoursBetweenPushes = 24, From = begin, To = begin.AddDays(Days).AddHours(1) };
         var beginMs = options.TimeZone.ToUtcMs((begin.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMillisecond);
         return ReplayData.Read(SharedData.Path("data"), options)
@@ -76,7 +76,7 @@ public class MelbourneTests
         var uploads = records.Select(MelbourneUpload.Read).ToList();
         uploads.Select(upload => $"{upload.Topic}:{upload.Origin}").ShouldBeUnique();
 
-        // Prices open batches only once there is a grid; parameters come before, too.
+        // Prices open batches only after the first grid has arrived. Parameters also arrive before that grid.
         var sources = run.Sent.Where(sent => sent.Record.Topic == Realtime || (sent.Record.Topic == Price && sent.Day >= 2))
             .ToDictionary(sent => sent.Record.BatchId);
         List<(string, string)> expected =
@@ -104,7 +104,7 @@ public class MelbourneTests
 
     private static void CheckEvaluation(MelbourneUpload upload, SentRecord source, MelbourneOracle oracle)
     {
-        // A day's prices come before its push and meet the grid of the day before.
+        // A day's prices arrive before its push, so they are combined with the previous day's grid.
         var windowDays = source.Record.Topic == Price ? source.Day - 1 : source.Day;
         foreach (var (station, result) in upload.Stations)
         {
@@ -160,7 +160,7 @@ public class MelbourneTests
             json.GetProperty("missing").GetArrayLength().ShouldBe(0);
             var stations = json.GetProperty("stations").EnumerateArray().ToList();
             json.GetProperty("station_count").GetInt32().ShouldBe(stations.Count);
-            // A station that stood in it twice would fail here.
+            // A station that appeared twice in the upload would throw here.
             return new MelbourneUpload(
                 record.Topic, record.Origin.ShouldNotBeNull(), json.GetProperty("batch_id").GetString()!, json.GetProperty("expected_count").GetInt32(),
                 json.GetProperty("revision").GetInt32(), stations.ToDictionary(station => station.GetProperty("station_id").GetString()!));
@@ -209,7 +209,7 @@ public class MelbourneTests
             }
         }
 
-        /// <summary>First what a platform publishes at midnight, then, when every shard has it, the push of the grids.</summary>
+        /// <summary>Sends what a platform publishes at midnight, waits until every shard has applied it, and then sends the grid pushes.</summary>
         public async Task DayAsync(int day, IReadOnlyList<ReplayRecord> published, IReadOnlyList<ReplayRecord> pushes)
         {
             clock.MoveTo(DateTimeOffset.FromUnixTimeMilliseconds(published[0].TimestampMs));
@@ -218,7 +218,7 @@ public class MelbourneTests
             foreach (var record in pushes) await SendAsync(day, record);
             if (day == RestartDay)
             {
-                // All of it is under way: in the log, routed, called, waiting for a checkpoint or for its acknowledgement.
+                // The node stops with work in every stage: in the log, routed, being called, or waiting for a checkpoint or an acknowledgement.
                 (await Node.Host.StopAsync()).ShouldBeEmpty();
                 await Node.DisposeAsync();
                 Node = await StartNodeAsync();
@@ -240,7 +240,7 @@ public class MelbourneTests
             if (record.Topic == Realtime) uploads[LoadTopic]++;
             if (record.Topic != Realtime && (record.Topic != Price || day < 2)) return;
             uploads[EvaluationTopic]++;
-            // Once, after all that it depends on.
+            // The guidance module runs once, after all its dependencies.
             uploads[GuidanceTopic]++;
         }
 
@@ -253,7 +253,7 @@ public class MelbourneTests
                 async () => parts.All((applied = await Node.AppliedAsync()).Contains),
                 StepLimit, () => $"{what} is applied: {Show(parts)} expected, {Show(applied)} applied\n{string.Join('\n', Node.Log.Lines)}");
 
-            // What is incomplete by design (guidance without an order, parameters before the first push) waits two seconds.
+            // Inputs that are incomplete by design wait two seconds: guidance without a charging order, and parameters before the first push.
             var owed = 0;
             await Wait.UntilAsync(
                 async () =>

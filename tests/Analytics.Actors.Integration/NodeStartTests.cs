@@ -92,7 +92,7 @@ public class NodeStartTests
         folder.Path,
         ["node", .. settings.Prepend("metrics.port=0").Prepend("http.port=0").Prepend($"group={Group}").SelectMany(setting => new[] { "--set", setting })]);
 
-    // A port that is held, and at which nobody listens: whoever connects is refused.
+    // Binds a port without listening on it, so that connections are refused.
     private static Socket Nobody(out string address)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

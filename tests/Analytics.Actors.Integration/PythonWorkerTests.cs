@@ -75,7 +75,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
         (await new NodeFacade(run.Node.Host).ReloadModuleAsync("patient", "anna")).ShouldBeNull();
         (await run.AskAsync()).ShouldBe(2);
         await File.WriteAllTextAsync(run.File("patient.py"), "import nothing_like_it\n");
-        // Behind it stands which Python was asked, and how another one is named.
+        // The rest of the message names the Python interpreter and explains how to select another one.
         (await new NodeFacade(run.Node.Host).ReloadModuleAsync("patient", "anna"))!.ShouldStartWith(
             "ModuleNotFoundError: No module named 'nothing_like_it' (patient.py:1, in <module>); ");
         (await run.AskAsync()).ShouldBe(2);

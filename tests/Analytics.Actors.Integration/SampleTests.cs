@@ -64,7 +64,7 @@ public class SampleTests
 
     private static AnalyticsProcess Start(EmbeddedBroker broker, TestFolder folder)
     {
-        // Built as this test was, in the folder beside it.
+        // The sample is built with the same configuration as this test, in a sibling folder.
         var built = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory).Replace("Analytics.Actors.Integration", Sample, StringComparison.Ordinal);
         return AnalyticsProcess.Start(
             Path.GetFullPath(Path.Combine(built, "../../..")),

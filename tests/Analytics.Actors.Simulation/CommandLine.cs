@@ -16,7 +16,7 @@ internal static class CommandLine
     private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
         + $"| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] {Workloads} [--seeds N] [--seed S] [--nodes K]";
 
-    // Every so many seeds are run twice: the trace must be the same.
+    // One seed in this many is run twice, and both runs must produce the same trace.
     private const int RepeatEvery = 50;
 
     // Each of the other workloads runs for one seed in this many, in addition to the standard workload.
@@ -49,7 +49,7 @@ internal static class CommandLine
         {
             while (begun.Elapsed < limit && Interlocked.Increment(ref next) is var seed && seed <= last)
             {
-                // After a failure only earlier seeds are still of interest: the first one is told.
+                // After a failure only lower seeds matter, because the lowest failing seed is reported.
                 if (Volatile.Read(ref worst) is { } known && known.Seed < seed) return;
                 foreach (var makeBug in options.RunsOf(seed))
                 {
@@ -101,7 +101,7 @@ internal static class CommandLine
         $"trace {result.TraceHash:x16}, {result.VirtualMs / 1000.0:0.0} virtual seconds; {Scenario.Describe(result.Scenario)}; "
             + $"faults: {Scenario.Describe(result.Faults)}";
 
-    // A name counts as a whole word: S1 is not S11.
+    // A name must match as a whole word, so S1 does not match S11.
     private static bool Concerns(string line, IReadOnlyList<string> names) => names.Any(name =>
     {
         for (var at = line.IndexOf(name, StringComparison.Ordinal); at >= 0; at = line.IndexOf(name, at + 1, StringComparison.Ordinal))
@@ -113,7 +113,7 @@ internal static class CommandLine
         return line.Contains(" healing", StringComparison.Ordinal) || line.Contains("backup", StringComparison.Ordinal);
     });
 
-    // Every planted bug has to be found; how many seeds that takes is the simulator's own measure.
+    // Every planted bug must be found. The number of seeds needed measures the quality of the simulator.
     private static int Hunt(Options options)
     {
         var all = PlantedBugs.All.Where(make => options.Workload is null || make().Workload == options.Workload).ToList();
@@ -154,7 +154,7 @@ internal static class CommandLine
         private int telemetryRuns;
         private long parts, sentOn, uploads, revisions, timedOut, passivated, steered, virtualMs;
 
-        // Of all seeds: the same as before where a change has changed nothing of what is done.
+        // The combined trace hash of all seeds. It stays the same if a code change does not affect behavior.
         private ulong trace;
 
         public SimulationResult? Last { get; private set; }

@@ -1,4 +1,4 @@
 using Analytics.Actors.Simulation;
 
-// The commands are in CommandLine.
+// CommandLine defines the commands.
 return CommandLine.Run(args);

@@ -11,30 +11,30 @@ internal sealed record Scenario
     public required int Stations { get; init; }
     public required int Records { get; init; }
 
-    /// <summary>Records whose module call kills the process, each time.</summary>
+    /// <summary>The number of records whose module call always kills the process.</summary>
     public required int Poisons { get; init; }
     public required int EnvelopeBytesMax { get; init; }
     public required int CallsMax { get; init; }
     public required long OutboxBytesMax { get; init; }
 
-    /// <summary>So few that the care of an owner after a crash often ends within a run.</summary>
+    /// <summary>The number of checkpoints with write-ahead attempts after a crash. It is small, so that this phase often ends within a run.</summary>
     public int CarefulCheckpoints => 1 + (Records / 4);
 
-    /// <summary>Stations that a shard keeps in memory: often so few that they are passivated and loaded all the time.</summary>
+    /// <summary>The number of stations that a shard keeps in memory. It is often so small that stations are constantly passivated and reloaded.</summary>
     public required int StationsMax { get; init; }
     public required long PassivateAfterMs { get; init; }
 
-    /// <summary>Stations of ended batches that a shard keeps for late answers.</summary>
+    /// <summary>The number of stations of closed batches that a shard retains for late outcomes.</summary>
     public required int RetainedStationsMax { get; init; }
     public required int ArrivalsMax { get; init; }
     public required long CheckpointIntervalMs { get; init; }
     public required long UrgentIntervalMs { get; init; }
     public required long ReleaseLimitMs { get; init; }
 
-    /// <summary>Producers of sources write in transactions, whose markers take offsets.</summary>
+    /// <summary>True if source producers use transactions, whose markers occupy offsets.</summary>
     public bool IsTransactional { get; init; }
 
-    /// <summary>How long Kafka's group waits for a node that says nothing.</summary>
+    /// <summary>How long the consumer group waits for a silent node.</summary>
     public required int SessionTimeoutMs { get; init; }
 
     /// <summary>The limits of the shared fetches. They are often so small that buffers fill, readers lag and fetches rewind.</summary>
@@ -76,7 +76,7 @@ internal sealed record Scenario
         };
     }
 
-    /// <summary>The members of a drawn record that are not at rest, in one line.</summary>
+    /// <summary>Formats the properties of a drawn record that are not zero or false as one line.</summary>
     public static string Describe(object drawn) => string.Join(", ", drawn.GetType().GetProperties()
         .Where(property => property.CanWrite)
         .Select(property => (property.Name, Value: property.GetValue(drawn)))

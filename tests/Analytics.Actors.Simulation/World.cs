@@ -15,16 +15,16 @@ internal sealed class World(int seed, bool keepsHistory)
 
     public Random Random { get; } = new(seed);
 
-    /// <summary>When every run begins, ms since 1970 UTC.</summary>
+    /// <summary>The start time of every run, in Unix milliseconds.</summary>
     public const long StartMs = 1_763_000_000_000;
 
-    /// <summary>Now, ms since 1970 UTC.</summary>
+    /// <summary>The virtual time, in Unix milliseconds.</summary>
     public long NowMs { get; private set; } = StartMs;
 
-    /// <summary>Hash of every step taken and of everything noted so far.</summary>
+    /// <summary>A hash of all steps and notes so far.</summary>
     public ulong TraceHash { get; private set; } = 14695981039346656037;
 
-    /// <summary>Everything noted, with its time in ms since the start; empty unless it is kept.</summary>
+    /// <summary>All notes with their times in milliseconds since the start. Empty unless the history is kept.</summary>
     public IReadOnlyList<string> History => history;
 
     public void After(long delayMs, Action action) => agenda.Enqueue(action, (NowMs + Math.Max(0, delayMs), order++));
@@ -33,7 +33,7 @@ internal sealed class World(int seed, bool keepsHistory)
 
     public long Between(int fromMs, int toMs) => Random.Next(fromMs, toMs + 1);
 
-    /// <summary>Runs what is planned until <paramref name="untilMs"/>, or until nothing is.</summary>
+    /// <summary>Runs the scheduled actions and advances the clock to <paramref name="untilMs"/>.</summary>
     public void Run(long untilMs)
     {
         while (agenda.TryPeek(out var action, out var when) && when.TimeMs <= untilMs)

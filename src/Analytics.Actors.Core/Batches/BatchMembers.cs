@@ -12,7 +12,7 @@ internal struct BatchMembers
 
     public readonly BatchMember? Find(string station) => several?.GetValueOrDefault(station) ?? (only?.Station == station ? only : null);
 
-    /// <summary>The station's member, which is added where there is none.</summary>
+    /// <summary>Returns the station's member, and adds one if the station has none.</summary>
     public BatchMember Of(string station)
     {
         if (Find(station) is { } known) return known;

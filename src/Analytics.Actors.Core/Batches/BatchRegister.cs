@@ -10,14 +10,12 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
-/// The batches of one shard. Manifests open them, answers, event time and deadlines end them. One that is over is kept
-/// for late answers, which go out as its next revision. An answer that comes when it is no longer kept, or that took too long, is
-/// counted and dead-lettered.
+/// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a deadline finish it. A finished batch is retained for late
+/// outcomes, which are uploaded as its next revision. An outcome that arrives after its batch was removed, or whose call took too long, is counted as late.
+/// A late result becomes a dead letter.
 /// </summary>
-/// <remarks>
-/// An answer for an unknown batch is early if its record's manifest has not come (the manifests' mark is still below the
-/// record's offset), else the batch is no longer kept: manifests of one source partition arrive in order of offset.
-/// </remarks>
+/// <remarks>The manifests of one source partition arrive in offset order. An outcome for an unknown batch is therefore early if the deduplication offset of
+/// the manifests is still below its record's offset. Otherwise the batch has already been removed.</remarks>
 /// <param name="progress">The positions of the other shards. A batch waits past its deadline for a shard that is still catching up.</param>
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(

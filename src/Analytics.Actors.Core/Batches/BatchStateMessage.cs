@@ -13,18 +13,18 @@ internal static class BatchStateMessage
 {
     private const char KeySeparator = '\u001f';
 
-    /// <summary>Key of a further row: that of the batch, U+001F, its number.</summary>
+    /// <summary>Returns the key of a delta row: the batch's key, U+001F and the row number.</summary>
     public static string TailKey(BatchKey key, int row) =>
         string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{key.ToEntityKey()}{KeySeparator}{row}");
 
-    /// <summary>The key of the batch whose row this is, and whether it is a further one.</summary>
+    /// <summary>Returns the key of the batch that a row belongs to, and whether the row is a delta row.</summary>
     public static (string Batch, bool IsFurther) BatchOf(string key)
     {
         var last = key.LastIndexOf(KeySeparator);
         return last == key.IndexOf(KeySeparator, StringComparison.Ordinal) ? (key, false) : (key[..last], true);
     }
 
-    /// <summary>Reads the rows of batches, in any order.</summary>
+    /// <summary>Restores batches from their rows. The rows may be in any order.</summary>
     public static IEnumerable<Batch> Load(IEnumerable<EntityState> rows)
     {
         var batches = new Dictionary<string, Batch>(StringComparer.Ordinal);

@@ -10,13 +10,13 @@ internal sealed class BatchTimers
     private readonly SortedSet<(long DueMs, BatchKey Key)> ordered = new(BatchesByTime.Instance);
     private readonly List<Batch> unordered = [];
 
-    // None of those is due before; the one that was may have gone.
+    // A lower bound for the due times of the unordered timers. The earliest of them may have been removed.
     private long unorderedFromMs;
 
-    /// <summary>Nothing is due before then, ms; null: nothing ever is.</summary>
+    /// <summary>A lower bound for the next due time, in ms; null if no timer is scheduled.</summary>
     public long? NextDueMs => DueTimes.Earlier(ordered.Count > 0 ? ordered.Min.DueMs : null, unordered.Count > 0 ? unorderedFromMs : null);
 
-    /// <param name="dueMs">Null: never.</param>
+    /// <param name="dueMs">The due time, or null to cancel the timer.</param>
     public void Set(Batch batch, long? dueMs)
     {
         if (batch.ScheduledMs == dueMs) return;
@@ -29,7 +29,7 @@ internal sealed class BatchTimers
         unordered.Add(batch);
     }
 
-    /// <summary>The batch that has been due for longest; null: none is.</summary>
+    /// <summary>Returns the batch that has been due for the longest time, or null if no batch is due.</summary>
     public BatchKey? FirstDue(long nowMs)
     {
         if (unorderedFromMs <= nowMs)

@@ -11,19 +11,19 @@ internal sealed class WindowClock(string module, string topic)
     public string Module => module;
     public string Topic => topic;
 
-    /// <summary>The highest event time seen, ms since 1970 UTC.</summary>
+    /// <summary>The highest event time seen, in Unix milliseconds.</summary>
     public long HighestMs { get; set; }
 
-    /// <summary>Windows that begin before this are not kept any more: they never open again, or one would be told of twice.</summary>
+    /// <summary>The time before which window starts have expired. An expired window never reopens, because it would be uploaded twice.</summary>
     public long ForgottenMs { get; set; }
 
     /// <summary>
-    /// Event time is never ahead of the clock: one fast producer would close the windows of all others, and have those forgotten
-    /// that are still to come.
+    /// Limits event time to the wall clock. Otherwise one producer with a fast clock would close the windows of all other producers and expire future
+    /// windows.
     /// </summary>
     public void Bound(long nowMs) => (HighestMs, ForgottenMs) = (Math.Min(HighestMs, nowMs), Math.Min(ForgottenMs, nowMs));
 
-    /// <summary>Windows that wait, in the order of their opening.</summary>
+    /// <summary>The open windows, in the order in which they were opened.</summary>
     public List<Batch> Open { get; } = [];
 
     public WindowClockState Save() => new() { Module = module, Topic = topic, HighestMs = HighestMs, ForgottenMs = ForgottenMs };

@@ -91,13 +91,13 @@ internal sealed class DedupOffsets
         private string source = "";
         private bool isDirty;
 
-        /// <summary>The highest place seen.</summary>
+        /// <summary>The highest event offset seen.</summary>
         public EventOffset Highest { get; private set; } = EventOffset.None;
 
         /// <summary>The number of the sender's station events that this shard has applied.</summary>
         public long AppliedCount { get; private set; }
 
-        /// <summary>XOR of the hashes of the applied places.</summary>
+        /// <summary>The XOR of the hashes of the applied event offsets.</summary>
         public ulong AppliedHash { get; private set; }
 
         /// <summary>Advances to <paramref name="place"/>. Returns false if the place is a duplicate.</summary>

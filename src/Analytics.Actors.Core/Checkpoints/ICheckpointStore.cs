@@ -204,16 +204,16 @@ internal sealed record RecoveredShard
 {
     public required ShardId Shard { get; init; }
 
-    /// <summary>The new epoch, raised by this takeover.</summary>
+    /// <summary>The new epoch, which this takeover raised.</summary>
     public required Epoch Epoch { get; init; }
 
-    /// <summary>Number of the last committed checkpoint; 0 for a shard that never had one.</summary>
+    /// <summary>The number of the last committed checkpoint; 0 if the shard has none.</summary>
     public required long CheckpointNumber { get; init; }
 
     /// <summary>True if the last owner released the shard gracefully, or if there was no owner.</summary>
     public required bool ReleasedGracefully { get; init; }
 
-    /// <summary>Empty for a new shard.</summary>
+    /// <summary>The shard's own state (protobuf); empty for a new shard.</summary>
     public required byte[] ShardState { get; init; }
 
     /// <summary>
@@ -259,7 +259,7 @@ internal sealed record PartitionRow(TopicPartition Partition, int PartitionCount
     public PartitionPosition Position => new(Partition, Next, LastTimestampMs, LastChecksum, Incarnation);
     public SourcePartition Source => new(Partition.Topic, Incarnation, Partition.Partition);
 
-    /// <summary>The partition is stopped at <see cref="GapFrom"/> until an operator decides.</summary>
+    /// <summary>True if the partition is stopped at <see cref="GapFrom"/> until an operator decides how to continue.</summary>
     public bool IsStopped => GapFrom >= 0 && GapTo < 0;
 
     /// <summary>

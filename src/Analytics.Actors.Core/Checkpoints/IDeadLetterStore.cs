@@ -10,14 +10,14 @@ namespace Analytics.Actors.Core.Checkpoints;
 internal interface IDeadLetterStore
 {
     /// <summary>
-    /// Letters of all shards, the newest first (time, then shard and number, all falling), without their bytes; those after
-    /// <paramref name="after"/> in that order where it is given, none where it is not stored any more.
+    /// Lists the dead letters of all shards without their payloads, in descending order of time, shard and number. If <paramref name="after"/> is given,
+    /// the list starts after that dead letter, and is empty if that dead letter has been deleted.
     /// </summary>
     ValueTask<IReadOnlyList<StoredDeadLetter>> ListDeadLettersAsync(DeadLetterFilter filter, DeadLetterId? after, int limit, CancellationToken cancellation);
 
     /// <summary>
-    /// Letters of one shard, also of one that is no more, with their bytes, by number, those above <paramref name="above"/>: the order in which
-    /// they are replayed.
+    /// Reads a shard's dead letters with numbers above <paramref name="above"/>, including their payloads. They are sorted by number, which is the replay
+    /// order. The shard may be one that resharding has removed.
     /// </summary>
     ValueTask<IReadOnlyList<StoredDeadLetter>> ReadDeadLettersAsync(
         ShardId shard, DeadLetterFilter filter, long above, int limit, CancellationToken cancellation);
@@ -25,7 +25,7 @@ internal interface IDeadLetterStore
     /// <summary>The stations that open dead letters of source records name, ordered by id, beginning at <paramref name="from"/>.</summary>
     ValueTask<IReadOnlyList<DeadLetterStation>> ListDeadLetterStationsAsync(string from, int limit, CancellationToken cancellation);
 
-    /// <summary>Who took the shard over last, and in which epoch; no name for one that nobody ever owned.</summary>
+    /// <summary>Returns the last owner of a shard and the epoch of its takeover. The name is empty if the shard has never had an owner.</summary>
     ValueTask<ShardOwner> OwnerAsync(ShardId shard, CancellationToken cancellation);
 }
 
@@ -34,15 +34,15 @@ internal enum DeadLetterState
 {
     Open = 1,
 
-    /// <summary>Sent through the normal path again; where that failed, there is a new letter that names this one.</summary>
+    /// <summary>The dead letter was processed again. If the replay failed, a new dead letter refers to this one.</summary>
     Replayed = 2,
 
-    /// <summary>Somebody decided that nothing is to be done.</summary>
+    /// <summary>An operator decided that the dead letter needs no action.</summary>
     Discarded = 3,
 }
 
 /// <summary>A stored dead letter and its state.</summary>
-/// <param name="ChangedBy">Who replayed or discarded it; empty while it is open.</param>
+/// <param name="ChangedBy">Who replayed or discarded the dead letter; empty while it is open.</param>
 /// <param name="ChangedMs">When it was replayed or discarded, in Unix milliseconds; 0 while it is open.</param>
 internal sealed record StoredDeadLetter(DeadLetter Letter, DeadLetterState State, string ChangedBy, long ChangedMs)
 {
@@ -79,7 +79,7 @@ internal sealed record DeadLetterExpiry(long BelowNumber, long BeforeMs, int Mos
 /// <summary>Helper operations built on the methods of the store interface.</summary>
 internal static class DeadLetterStoreExtensions
 {
-    /// <summary>One letter with its bytes; null where it is not stored (any more).</summary>
+    /// <summary>Reads one dead letter with its payload. Returns null if it is not stored.</summary>
     public static async ValueTask<StoredDeadLetter?> FindDeadLetterAsync(this IDeadLetterStore store, DeadLetterId id, CancellationToken cancellation)
     {
         var found = await store.ReadDeadLettersAsync(id.Shard, DeadLetterFilter.All, id.Number - 1, 1, cancellation).ConfigureAwait(false);

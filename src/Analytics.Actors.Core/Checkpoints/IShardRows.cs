@@ -4,27 +4,29 @@ namespace Analytics.Actors.Core.Checkpoints;
 internal interface IReshardStore
 {
     /// <summary>
-    /// Does the work in one transaction, beside which nobody takes a shard over and nothing of an owner of before commits. What the work
-    /// throws undoes all of it.
+    /// Runs the work in one transaction, during which no shard can be taken over and no previous owner can commit. If the work throws, the transaction is
+    /// rolled back.
     /// </summary>
-    /// <exception cref="StoreRefusedException">Nodes are connected, there is no store, or one of a newer binary.</exception>
+    /// <exception cref="StoreRefusedException">Nodes are connected, the store does not exist, or the store belongs to a newer release.</exception>
     ValueTask<T> ReshardAsync<T>(Func<IShardRows, T> work, CancellationToken cancellation);
 }
 
 /// <summary>Synchronous access to the rows of all shards inside a resharding transaction.</summary>
 internal interface IShardRows
 {
-    /// <summary>All of them but for the entities.</summary>
+    /// <summary>Reads all rows except the entities.</summary>
     StoredShards Read();
 
-    /// <summary>As <see cref="ICheckpointStore.ReadPageAsync"/>; of windows, which are large, the keys alone, with an empty state.</summary>
+    /// <summary>
+    /// Reads a page like <see cref="ICheckpointStore.ReadPageAsync"/>. Windows are large, so they are returned with their keys and an empty state.
+    /// </summary>
     IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit);
 
-    /// <summary>Gives entities of one shard to others.</summary>
+    /// <summary>Moves entities from one shard to other shards.</summary>
     void Move(ShardId from, IReadOnlyList<MovedEntity> moved);
 
-    /// <summary>Writes what <see cref="Read"/> gave anew: what is not in it is gone.</summary>
-    /// <param name="globals">In the place of all entities of that kind: every shard gets them.</param>
+    /// <summary>Replaces the rows that <see cref="Read"/> returned. Rows that are not in <paramref name="shards"/> are deleted.</summary>
+    /// <param name="globals">The global windows that replace all stored ones. Every shard receives them.</param>
     void Write(StoredShards shards, IReadOnlyList<EntityState> globals);
 }
 

@@ -8,19 +8,19 @@ namespace Analytics.Actors.Core.Checkpoints;
 /// </summary>
 internal static class MessageChannel
 {
-    /// <summary>Manifests and answers of batches.</summary>
+    /// <summary>The prefix of the channels for the manifests and outcomes of batches.</summary>
     public const string Batches = "batches/";
 
     /// <summary>Station events that were read from another shard's partition.</summary>
     public const string Events = "parts/";
 
-    /// <summary>The lane for what comes of a source partition.</summary>
+    /// <summary>Returns the name of the channel for the messages that a source partition causes.</summary>
     public static string Of(string kind, TopicPartition source) => string.Create(CultureInfo.InvariantCulture, $"{kind}{source.Topic}/{source.Partition}");
 
-    /// <summary>The entry goes to a shard, and not to a topic.</summary>
+    /// <summary>Returns true if the destination is a shard and not a topic.</summary>
     public static bool Is(TopicPartition destination) => destination.Topic.Contains('/', StringComparison.Ordinal);
 
-    /// <summary>The source partition of a lane; null where it is of none, and so comes first.</summary>
+    /// <summary>Returns the source partition of a channel, or null if it has none. A channel without a source partition has priority.</summary>
     public static TopicPartition? SourceOf(string lane) =>
         lane.Split('/') is [_, var topic, var partition] ? new TopicPartition(topic, int.Parse(partition, CultureInfo.InvariantCulture)) : null;
 }

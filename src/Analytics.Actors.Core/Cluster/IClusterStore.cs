@@ -7,25 +7,25 @@ namespace Analytics.Actors.Core.Cluster;
 internal interface IClusterStore : IMembershipStore
 {
     /// <summary>
-    /// Writes the node's row, seen now, and returns all rows. Where another process took the id since, or somebody declared this
-    /// session down, its row is left as it is, and the answer tells.
+    /// Writes the node's row with the current time as its heartbeat, and returns all rows. If another process has taken the node id, or if this session was
+    /// declared down, the row is not changed. The caller can see that in the result.
     /// </summary>
     ValueTask<IReadOnlyList<NodeRow>> RegisterAsync(NodeEntry entry, CancellationToken cancellation);
 
-    /// <summary>All rows, by node id.</summary>
+    /// <summary>Reads all rows, ordered by node id.</summary>
     ValueTask<IReadOnlyList<NodeRow>> ReadNodesAsync(CancellationToken cancellation);
 
-    /// <summary>Who took each shard over last, by shard; released or fenced ones have an empty name.</summary>
+    /// <summary>Reads the last owner of each shard, ordered by shard. The owner's name is empty for a released or fenced shard.</summary>
     ValueTask<IReadOnlyList<ShardOwnerRow>> ReadOwnersAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// Declares a node down: raises the epoch of every shard that it took over last, so that it can commit nothing more, and marks
-    /// its row, so that it ends when it hears of it. Returns the shards. Of a node without a row: those shards all the same; of
-    /// one that left in order, or is down already, the row stays as it is. The event down is appended in the same transaction.
+    /// Declares a node down and returns the shards that it was the last to take over. Raises the epochs of those shards, so that the node cannot commit,
+    /// and marks the node's row, so that the node stops when it reads the row. The shards are fenced even if the node has no row. The row is not changed if
+    /// the node has left gracefully or is already down. The same transaction appends the "down" event.
     /// </summary>
     ValueTask<IReadOnlyList<ShardId>> FenceNodeAsync(string node, string by, CancellationToken cancellation);
 
-    /// <summary>Removes the row of a node that is gone for good; a live session writes it again.</summary>
+    /// <summary>Removes the row of a node that is permanently gone. A session that is still running writes its row again.</summary>
     ValueTask ForgetNodeAsync(string node, CancellationToken cancellation);
 
     /// <summary>
@@ -35,7 +35,8 @@ internal interface IClusterStore : IMembershipStore
     ValueTask AppendEventsAsync(IReadOnlyList<ClusterEvent> events, CancellationToken cancellation);
 
     /// <summary>
-    /// Events with a number above <paramref name="after"/>, in order, at most <paramref name="limit"/>; null: the newest ones.
+    /// Reads up to <paramref name="limit"/> events with numbers above <paramref name="after"/>, in order. If <paramref name="after"/> is null, reads the
+    /// newest events.
     /// </summary>
     ValueTask<IReadOnlyList<NumberedEvent>> ReadEventsAsync(long? after, int limit, CancellationToken cancellation);
 }
@@ -46,13 +47,13 @@ internal enum NodeState
     Starting = 1,
     Running = 2,
 
-    /// <summary>It hands its shards over and will end.</summary>
+    /// <summary>The node is handing over its shards and will then stop.</summary>
     Leaving = 3,
 
-    /// <summary>It ended in order.</summary>
+    /// <summary>The node has stopped gracefully.</summary>
     Left = 4,
 
-    /// <summary>An operator declared it down; only <see cref="IClusterStore.FenceNodeAsync"/> writes this.</summary>
+    /// <summary>An operator declared the node down. Only <see cref="IClusterStore.FenceNodeAsync"/> writes this state.</summary>
     Down = 5,
 }
 
@@ -66,7 +67,7 @@ internal sealed record NodeEntry(
     string Node, string Session, string Address, string Version, IReadOnlyList<string> Roles, NodeState State,
     long StartedMs, int Shards, NodeLoad Load, long ConfigurationVersion)
 {
-    /// <summary>How the others reach it as a member of their cluster.</summary>
+    /// <summary>The identity and address of the node as a cluster member.</summary>
     public MemberEntry Member { get; init; } = MemberEntry.None;
 }
 
@@ -83,18 +84,18 @@ internal readonly record struct NodeLoad(double RecordsPerSecond, int CallsRunni
 /// <param name="ReadMs">The part of the age that has elapsed since the row was read. No node can be seen while the store is unavailable.</param>
 internal sealed record NodeRow(NodeEntry Entry, long AgeMs, string Removed = "", long ReadMs = 0)
 {
-    /// <summary>After so long without a sign of a node that had not ended in order it counts as vanished.</summary>
+    /// <summary>The time without a heartbeat after which a node that has not stopped gracefully counts as vanished.</summary>
     public const long VanishedAfterMs = 6_000;
 
-    /// <summary>For how long the store had not heard of the node when it was last asked.</summary>
+    /// <summary>The age of the node's last heartbeat at the time when the row was read.</summary>
     public long SilentMs => AgeMs - ReadMs;
 
     public bool IsVanished => IsExpected && SilentMs > VanishedAfterMs;
 
-    /// <summary>It has been heard of lately, and has neither ended nor been declared down.</summary>
+    /// <summary>True if the node has a recent heartbeat, and has neither stopped nor been declared down.</summary>
     public bool IsAlive => IsExpected && AgeMs <= VanishedAfterMs;
 
-    /// <summary>It has neither ended nor been declared down.</summary>
+    /// <summary>True if the node has neither stopped nor been declared down.</summary>
     public bool IsExpected => Entry.State is NodeState.Starting or NodeState.Running or NodeState.Leaving;
 }
 
@@ -118,7 +119,7 @@ internal sealed record ClusterEvent(string Kind, string Node, ShardId? Shard, lo
     /// <summary>An operator caused the event.</summary>
     public bool IsCommand => By.Length > 0;
 
-    /// <summary>A node was declared down, and these shards fenced.</summary>
+    /// <summary>Creates the event that records that a node was declared down and its shards were fenced.</summary>
     public static ClusterEvent Down(string node, string by, IReadOnlyList<ShardId> fenced) => new(
         "down", node, null, null, by, fenced.Count == 0 ? "it owned no shards" : $"fenced shards {string.Join(", ", fenced.Select(shard => shard.Value))}");
 }

@@ -7,23 +7,23 @@ namespace Analytics.Actors.Core.Cluster;
 internal interface IMembershipStore
 {
     /// <summary>
-    /// Founds a cluster, unless somebody who is alive is in one, or is founding one. Returns the cluster that counts:
-    /// <paramref name="cluster"/> where it was founded, or had been by this session already.
+    /// Founds a cluster, unless a live node is in a cluster or is founding one. Returns the cluster to join. That is <paramref name="cluster"/> if this
+    /// call or an earlier call of this session founded it.
     /// </summary>
-    /// <param name="session">Of the node that asks, whose row has been written.</param>
-    /// <param name="cluster">The address of the node as its first member.</param>
+    /// <param name="session">The session of the calling node. The node must already have written its row.</param>
+    /// <param name="cluster">The node's address as the first member of the new cluster.</param>
     ValueTask<string> FoundAsync(string session, string cluster, CancellationToken cancellation);
 
     /// <summary>
-    /// Takes the lease, or keeps it longer; false where another member has it that is alive, or where the others have removed this one.
+    /// Acquires or extends the lease. Returns false if another live member holds the lease, or if the other members have removed this member.
     /// </summary>
-    /// <param name="member">The address of the member that asks.</param>
+    /// <param name="member">The address of the calling member.</param>
     ValueTask<bool> LeaseAsync(string member, TimeSpan duration, CancellationToken cancellation);
 
-    /// <summary>Gives the lease back, if this member has it.</summary>
+    /// <summary>Releases the lease if this member holds it.</summary>
     ValueTask ReleaseLeaseAsync(string member, CancellationToken cancellation);
 
-    /// <summary>Notes that the cluster has removed these members as unreachable; each finds that in its own row, and joins anew.</summary>
+    /// <summary>Records that the cluster has removed these members as unreachable. Each of them sees the removal in its own row and rejoins.</summary>
     ValueTask NoteRemovedAsync(IReadOnlyList<string> members, CancellationToken cancellation);
 }
 
@@ -37,7 +37,7 @@ internal interface IMembershipStore
 /// <param name="HasBrokers">True if the node can reach a Kafka broker.</param>
 internal sealed record MemberEntry(string Address, string Certificate, string Cluster, int Protocol, bool HasBrokers = false)
 {
-    /// <summary>The protocol of this program.</summary>
+    /// <summary>The protocol version of this release.</summary>
     public const int CurrentProtocol = 2;
 
     public static readonly MemberEntry None = new("", "", "", CurrentProtocol);

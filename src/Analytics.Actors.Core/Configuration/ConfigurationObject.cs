@@ -32,7 +32,7 @@ internal sealed class ConfigurationObject
     /// <summary>See <see cref="ConfigurationProblems.UsesEnvironment"/>.</summary>
     public bool UsesEnvironment => problems.UsesEnvironment;
 
-    /// <summary>The keys as they are written, each once.</summary>
+    /// <summary>The distinct keys, as written in the file.</summary>
     public IEnumerable<string> Keys => members.Keys;
 
     public static ConfigurationObject Of(JsonElement element, string path, ConfigurationProblems problems) => new(element, path, problems);
@@ -47,7 +47,7 @@ internal sealed class ConfigurationObject
 
     public bool Has(string key) => members.ContainsKey(key) || problems.Overrides.ContainsKey(ConfigurationProblems.Join(Path, key));
 
-    /// <summary>The key's value, from an override or from the file; null where neither has it.</summary>
+    /// <summary>Returns the key's value from an override or from the file, or null if neither has the key.</summary>
     public ConfigurationValue? Find(string key)
     {
         if (!known.Contains(key)) known.Add(key);
@@ -57,7 +57,7 @@ internal sealed class ConfigurationObject
         return members.TryGetValue(key, out var element) ? new ConfigurationValue(element, path, problems) : null;
     }
 
-    /// <summary>All values of a section whose keys are the writer's to choose: the file's, and those that only overrides have.</summary>
+    /// <summary>Returns all values of a section with user-defined keys, including the keys that only overrides define.</summary>
     public IReadOnlyList<(string Key, ConfigurationValue Value)> Entries()
     {
         var prefix = $"{Path}.";
@@ -67,7 +67,7 @@ internal sealed class ConfigurationObject
         return [.. members.Keys.Concat(added).Distinct(StringComparer.OrdinalIgnoreCase).Select(key => (key, Find(key)!))];
     }
 
-    /// <summary>The key's section; an empty one where it is missing or wrong.</summary>
+    /// <summary>Returns the key's section, or an empty section if the key is missing or invalid.</summary>
     public ConfigurationObject Section(string key) =>
         Find(key)?.Section() ?? new ConfigurationObject(default, ConfigurationProblems.Join(Path, key), problems);
 
@@ -81,7 +81,7 @@ internal sealed class ConfigurationObject
         foreach (var member in defaults.EnumerateObject()) members.TryAdd(member.Name, member.Value);
     }
 
-    /// <summary>Refuses a key that has no meaning here.</summary>
+    /// <summary>Rejects the key if it is present and <paramref name="forbidden"/> is true.</summary>
     public void Forbid(string key, bool forbidden, string rule)
     {
         if (Find(key) is { } value && forbidden) value.Reject(rule);
@@ -90,7 +90,7 @@ internal sealed class ConfigurationObject
     /// <summary>Reports that a required key is missing.</summary>
     public void ReportMissing(string key, string rule) => problems.Add(ConfigurationProblems.Join(Path, key), "", rule);
 
-    /// <summary>Refuses every key that was not asked for.</summary>
+    /// <summary>Rejects every key that no reader has requested.</summary>
     public void Close()
     {
         foreach (var (key, element) in members)
@@ -105,7 +105,7 @@ internal sealed class ConfigurationObject
 /// <summary>One configuration value with its path. If the value is invalid, each read method reports a problem and returns null.</summary>
 internal sealed class ConfigurationValue
 {
-    /// <summary>Names, paths and the like; nothing that a person writes is longer.</summary>
+    /// <summary>The default length limit for names, paths and similar strings.</summary>
     public const int TextLengthMax = 256;
 
     private readonly ConfigurationProblems problems;
@@ -123,15 +123,15 @@ internal sealed class ConfigurationValue
 
     public string Path { get; }
 
-    /// <summary>The file's element; undefined for an override.</summary>
+    /// <summary>The JSON element in the file; undefined for an override.</summary>
     public JsonElement Element { get; }
 
     public JsonValueKind Kind => text is null ? Element.ValueKind : JsonValueKind.String;
 
-    /// <summary>The override that gave this value; null where the file did.</summary>
+    /// <summary>The override that provided this value; null if the value comes from the file.</summary>
     public ConfigurationOverride? Override => text;
 
-    /// <summary>A list; from outside the file it is written as JSON.</summary>
+    /// <summary>True if the value is a list. An override gives a list as JSON text.</summary>
     public bool IsList => text is null ? Element.ValueKind == JsonValueKind.Array : text.Text.AsSpan().TrimStart().StartsWith("[");
 
     public string Display => text?.Text ?? ConfigurationProblems.Show(Element);
@@ -188,7 +188,7 @@ internal sealed class ConfigurationValue
         return null;
     }
 
-    /// <summary>A duration in milliseconds. Bare numbers are refused: nobody can see their unit.</summary>
+    /// <summary>Reads a duration in milliseconds. Bare numbers are rejected, because they do not show their unit.</summary>
     public long? Duration(bool zeroAllowed = false)
     {
         if (TryString(out var content) && DurationText.TryParse(content, out var ms) && (ms > 0 || zeroAllowed)) return ms;
@@ -213,7 +213,7 @@ internal sealed class ConfigurationValue
         return null;
     }
 
-    /// <summary>This value as a section of its own; null (and a problem) where it is no object.</summary>
+    /// <summary>Reads this value as a section. If it is not an object, reports a problem and returns null.</summary>
     public ConfigurationObject? Section()
     {
         if (Kind == JsonValueKind.Object) return ConfigurationObject.Of(Element, Path, problems);
@@ -221,7 +221,7 @@ internal sealed class ConfigurationValue
         return null;
     }
 
-    /// <summary>The entries of a list; null (and a problem) where it is none. From outside the file it is written as JSON too.</summary>
+    /// <summary>Reads the entries of a list, which an override gives as JSON text. For any other value, reports a problem and returns null.</summary>
     public IReadOnlyList<ConfigurationValue>? List(string what = "a list, [ ... ]")
     {
         var list = text is null ? Element : ParseOverride(text.Text);
@@ -235,7 +235,7 @@ internal sealed class ConfigurationValue
         return null;
     }
 
-    // What is wrong with it is the caller's to say, in one sentence; the text may hold secrets.
+    // Parse errors are discarded, because the text may hold secrets. The caller reports a single problem instead.
     private static JsonElement ParseOverride(string text)
     {
         var problems = new ConfigurationProblems("") { Mask = static shown => shown };
@@ -243,7 +243,7 @@ internal sealed class ConfigurationValue
         return document?.RootElement.Clone() ?? default;
     }
 
-    /// <summary>The entries of a list of different texts; wrong and repeated ones are reported and left out.</summary>
+    /// <summary>Reads a list of distinct strings. Invalid and duplicate entries are reported and omitted.</summary>
     public IReadOnlyList<(string Text, ConfigurationValue Value)> Texts(string what)
     {
         var texts = new OrderedDictionary<string, ConfigurationValue>(StringComparer.Ordinal);
@@ -255,7 +255,7 @@ internal sealed class ConfigurationValue
         return [.. texts.Select(pair => (pair.Key, pair.Value))];
     }
 
-    /// <summary>"a", "b" or "c".</summary>
+    /// <summary>Formats names as <c>"a", "b" or "c"</c>.</summary>
     public static string Alternatives(IReadOnlyList<string> names)
     {
         var quoted = names.Select(name => $"\"{name}\"").ToList();

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Configuration;
 /// <param name="File">The file, environment variable or argument that provided the value.</param>
 /// <param name="Path">The full key, such as <c>topics.SCHEDULE-CAR-ORDER.window</c>.</param>
 /// <param name="Value">The value, formatted for one line. Empty if the key is missing.</param>
-/// <param name="Rule">What the value must be.</param>
+/// <param name="Rule">The rule that the value violates.</param>
 internal sealed record ConfigurationProblem(string File, string Path, string Value, string Rule)
 {
     public override string ToString() => $"{File}: {Path}: value \"{Value}\": {Rule}";
@@ -41,17 +41,17 @@ internal sealed class ConfigurationProblems(string file)
     /// <summary>The paths of all keys that readers have requested, whether or not the configuration has them.</summary>
     public IReadOnlySet<string> KnownPaths => knownPaths;
 
-    /// <summary>Overrides by path. A section's value is looked up here first.</summary>
+    /// <summary>The overrides by path. They take precedence over the values in the file.</summary>
     public IReadOnlyDictionary<string, ConfigurationOverride> Overrides { get; init; } =
         new Dictionary<string, ConfigurationOverride>();
 
     /// <summary>True if environment variables such as KAFKA_BOOTSTRAP_SERVERS apply. Messages then mention them.</summary>
     public bool UsesEnvironment { get; init; } = true;
 
-    /// <summary>Says of a path whether its value is a secret; such a value is never shown.</summary>
+    /// <summary>A predicate that returns true if the value at a path is a secret. Secrets are never shown.</summary>
     public Func<string, bool> IsSecret { get; init; } = static _ => false;
 
-    /// <summary>What is shown instead of a value that may hold a secret under any name; null: values are shown.</summary>
+    /// <summary>A function that masks values, for configurations in which any key may hold a secret. If null, values are shown unchanged.</summary>
     public Func<string, string>? Mask { get; init; }
 
     public void Add(string path, string value, string rule) => AddFrom(File, path, value, rule);
@@ -77,7 +77,7 @@ internal sealed class ConfigurationProblems(string file)
 
     internal void MarkKnown(string path) => knownPaths.Add(path);
 
-    /// <summary>An element as it is shown in a message. Objects and lists are not spelt out: they may hold anything.</summary>
+    /// <summary>Formats an element for a message. The content of objects and lists is omitted, because it may hold anything.</summary>
     public static string Show(JsonElement element) => element.ValueKind switch
     {
         JsonValueKind.String => element.GetString()!,
@@ -87,7 +87,9 @@ internal sealed class ConfigurationProblems(string file)
         _ => element.GetRawText(),
     };
 
-    /// <summary>The path of a member: joined by a dot, or in brackets where its name holds more than letters, digits, dots, hyphens and underscores.</summary>
+    /// <summary>
+    /// Appends a key to a path with a dot. Uses brackets if the key has characters other than letters, digits, dots, hyphens and underscores.
+    /// </summary>
     public static string Join(string path, string key)
     {
         var plain = key.Length > 0 && key.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.');

@@ -12,7 +12,7 @@ internal static class ConfigurationText
 {
     private const int DepthMax = 64;
 
-    /// <summary>The file's JSON; null (and a problem) where the bytes are none.</summary>
+    /// <summary>Parses the file. If the bytes are not valid JSON, reports a problem and returns null.</summary>
     public static JsonDocument? Parse(ReadOnlyMemory<byte> utf8, ConfigurationProblems problems)
     {
         if (utf8.Span.StartsWith("\uFEFF"u8)) utf8 = utf8[3..];
@@ -40,7 +40,7 @@ internal static class ConfigurationText
         }
     }
 
-    // An escape such as \ud800 alone is well-formed JSON and yet no text; reading it later would throw.
+    // An unpaired surrogate escape such as \ud800 is well-formed JSON, but reading the string later would throw.
     private static bool TextsAreValid(ReadOnlySpan<byte> utf8, ConfigurationProblems problems)
     {
         var reader = new Utf8JsonReader(utf8, new JsonReaderOptions
@@ -66,8 +66,8 @@ internal static class ConfigurationText
         return true;
     }
 
-    /// <summary>Where reading failed: line, and column in characters, both from 1.</summary>
-    /// <param name="text">What was read.</param>
+    /// <summary>Returns the 1-based line and column of a parse error. The column counts characters, not bytes.</summary>
+    /// <param name="text">The text that was parsed.</param>
     public static (int Line, int Column) Place(JsonException failure, string text)
     {
         var line = (int)(failure.LineNumber ?? 0) + 1;
@@ -81,7 +81,7 @@ internal static class ConfigurationText
         return (line, column);
     }
 
-    /// <summary>Why reading failed, without the place.</summary>
+    /// <summary>Returns the message of a parse error without its position.</summary>
     public static string Reason(JsonException failure, string text)
     {
         var message = failure.Message;

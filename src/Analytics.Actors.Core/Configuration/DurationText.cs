@@ -5,22 +5,22 @@ namespace Analytics.Actors.Core.Configuration;
 /// <summary>Parses and formats durations as a number and a unit, with millisecond precision: "500ms", "2s", "10min", "1h", "35d".</summary>
 internal static class DurationText
 {
-    /// <summary>What a duration must look like, for messages.</summary>
+    /// <summary>A description of the duration format, for messages.</summary>
     public const string Form = "a string with a number and a unit (ms, s, min, h, d), such as \"500ms\", \"2s\", \"10min\", \"1h\" or \"35d\"";
 
-    /// <summary>The longest duration: what is longer is a slip of the pen, and sums of times must not overflow.</summary>
+    /// <summary>The longest duration. A longer value is probably a typo, and sums of times must not overflow.</summary>
     private const long MsMax = 36_500L * 86_400_000;
 
     private static readonly (string Unit, long Ms)[] Units = [("ms", 1), ("min", 60_000), ("s", 1_000), ("h", 3_600_000), ("d", 86_400_000)];
 
-    /// <summary>A duration in its largest whole unit.</summary>
+    /// <summary>Formats a duration in the largest unit that divides it evenly.</summary>
     public static string Of(long ms)
     {
         var (unit, unitMs) = Units.Where(unit => ms % unit.Ms == 0).MaxBy(unit => unit.Ms);
         return string.Create(CultureInfo.InvariantCulture, $"{ms / unitMs}{unit}");
     }
 
-    /// <summary>Reads a duration of 0 ms or more; false where the text is none, or not a whole number of milliseconds.</summary>
+    /// <summary>Parses a non-negative duration. Returns false if the text is invalid or is not a whole number of milliseconds.</summary>
     public static bool TryParse(string text, out long ms)
     {
         ms = 0;

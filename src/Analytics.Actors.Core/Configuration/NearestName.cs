@@ -5,8 +5,8 @@ internal static class NearestName
 {
     private const int LengthMax = 64;
 
-    /// <summary>The known name with the fewest edits to <paramref name="name"/>, or null where none is near.</summary>
-    /// <param name="most">So many edits at most; null: more of a longer name.</param>
+    /// <summary>Returns the known name with the smallest edit distance to <paramref name="name"/>, or null if no name is close.</summary>
+    /// <param name="most">The maximum number of edits. If null, the limit grows with the length of the name.</param>
     public static string? Find(string name, IEnumerable<string> known, int? most = null)
     {
         string? nearest = null;
@@ -35,11 +35,11 @@ internal static class NearestName
         }
     });
 
-    /// <summary>A sentence's end that suggests the nearest name, or nothing.</summary>
+    /// <summary>Returns a message suffix that suggests the nearest name, or an empty string if no name is close.</summary>
     public static string Suggest(string name, IEnumerable<string> known) =>
         Find(name, known) is { } nearest ? $". Did you mean \"{nearest}\"?" : "";
 
-    // One edit leaves all as it is before and behind it. There may be a hundred thousand candidates.
+    // A cheap filter, because there may be 100,000 candidates. A single edit leaves the text before and after it unchanged.
     private static bool MayBeOneEdit(string left, string right)
     {
         var (shorter, begin, end) = (Math.Min(left.Length, right.Length), 0, 0);
@@ -48,7 +48,7 @@ internal static class NearestName
         return begin + end >= Math.Max(left.Length, right.Length) - 2;
     }
 
-    // Levenshtein's distance with swapped neighbours as one edit, without regard to case.
+    // Computes the case-insensitive Levenshtein distance, counting a swap of adjacent characters as one edit.
     private static int Edits(string left, string right)
     {
         var before = new int[right.Length + 1];

@@ -32,7 +32,7 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>The version of the code that produced the outcome, or null if it is unknown.</summary>
     public string? Version { get; init; }
 
-    /// <summary>The reason of an enabled module for which there is no code: neither a built-in one nor the user's.</summary>
+    /// <summary>The reason that is reported for an enabled module that has neither built-in code nor user code.</summary>
     public const string NoCode = "no-code";
 
     /// <summary>The reason why a batch handler without code cannot run.</summary>
@@ -41,14 +41,14 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, ReadOnlyMemory
     /// <summary>The reason that is reported for a module that returned no result and gave no reason.</summary>
     public const string NoReason = "the module returned no result";
 
-    /// <summary>What such a module answers: nothing, since no result may be invented for it, and to try it again would not help.</summary>
+    /// <summary>The outcome for a module without code. It is "no result", because a result must not be invented and a retry would not help.</summary>
     public static CallOutcome WithoutCode { get; } = new(CallOutcomeKind.Nothing, default, NoCode);
 
     /// <summary>Returns the outcome of a call for which there is no code. A handler call fails, so that its results become a dead letter.</summary>
     public static CallOutcome WithoutCodeFor(ModuleCall call) =>
         call.Module.HandlerOf is null ? WithoutCode : new CallOutcome(CallOutcomeKind.Error, default, NoHandler);
 
-    /// <summary>What a module returned, or why that is no result.</summary>
+    /// <summary>Validates a module's return value and converts it to an outcome. An invalid result or state becomes an error.</summary>
     public static CallOutcome Of(ModuleResult result)
     {
         if (ModuleResult.ValidateState(result.State.Span) is { } invalid) return new CallOutcome(CallOutcomeKind.Error, default, invalid);

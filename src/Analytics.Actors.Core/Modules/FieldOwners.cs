@@ -11,10 +11,10 @@ internal sealed class FieldOwners
     private readonly IReadOnlyList<string>?[] names;
     private readonly Dictionary<string, int> owners = new(StringComparer.Ordinal);
 
-    // A member that more than one fragment has: the one that gave it before, and the one that gives it instead.
+    // The fields that several fragments have, with the index of the earlier fragment and of the fragment that overwrites the field.
     private readonly List<(string Name, int Before, int After)> repeats = [];
 
-    // Threads may make it at once: it is the same each time.
+    // Several threads may compute this array concurrently. They all get the same result.
     private EncodedField[]? written;
 
     public FieldOwners(IReadOnlyList<TopicFragment> fragments)
@@ -32,10 +32,10 @@ internal sealed class FieldOwners
         }
     }
 
-    /// <summary>Place of the owning fragment by member, in the order in which members first come.</summary>
+    /// <summary>The index of the fragment that provides each field, in order of the fields' first appearance.</summary>
     public IReadOnlyDictionary<string, int> Owners => owners;
 
-    /// <summary>Place of the fragment that gives a member; below 0 where none does.</summary>
+    /// <summary>Returns the index of the fragment that provides a field, or -1 if no fragment has the field.</summary>
     public int OwnerOf(string name) => owners.TryGetValue(name, out var index) ? index : -1;
 
     /// <summary>The fields in order of first appearance, with their names encoded as JSON.</summary>
@@ -49,7 +49,7 @@ internal sealed class FieldOwners
         if (fragments.Count != names.Length) return false;
         for (var index = 0; index < names.Length; index++)
         {
-            // Most topics give the very same list each time; those whose records name the members a new one.
+            // Most topics return the same list instance each time. Topics whose records determine the field names return a new list.
             var (now, before) = (fragments[index].Fragment?.Names, names[index]);
             if (!ReferenceEquals(now, before) && (now is null || before is null || !now.SequenceEqual(before))) return false;
         }
@@ -57,7 +57,7 @@ internal sealed class FieldOwners
         return true;
     }
 
-    /// <summary>The members whose value another fragment changed, each once, in order of the first overwriting.</summary>
+    /// <summary>Returns the fields that a later fragment overwrote with a different value. Each name appears once, in order of its first overwrite.</summary>
     public IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments)
     {
         List<string>? overwritten = null;
@@ -84,7 +84,7 @@ internal sealed class FieldOwnersCache
 {
     private const int Kept = 8;
 
-    // The one that was needed last in front.
+    // Most recently used first.
     private readonly List<FieldOwners> known = [];
 
     public TopicLists TopicLists { get; } = new();

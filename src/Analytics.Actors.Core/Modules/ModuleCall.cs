@@ -8,6 +8,6 @@ internal readonly record struct CallId(ShardId Shard, Epoch Epoch, long Trigger,
 /// <summary>A module call that the host must run in the module's pool.</summary>
 internal sealed record ModuleCall(CallId Id, ModuleConfiguration Module, ModuleInput Input)
 {
-    /// <summary>The trace contexts of the records that asked for it, the newest last.</summary>
+    /// <summary>The trace contexts of the records that triggered the call, newest last.</summary>
     public IReadOnlyList<string> TraceParents { get; init; } = [];
 }

@@ -14,7 +14,7 @@ internal sealed record NodeSettings
 {
     public required ShardSettings Shards { get; init; }
 
-    /// <summary>A changed shard is checkpointed at least this often.</summary>
+    /// <summary>The maximum interval between checkpoints of a shard that has changes.</summary>
     public long CheckpointIntervalMs { get; init; } = 1_000;
 
     /// <summary>The pause between commits while results are waiting, unless the last commit wrote a lot of state. At most 100.</summary>

@@ -23,7 +23,7 @@ internal sealed record ShardsRevoked(IReadOnlyList<ShardId> Shards) : NodeMessag
 /// <summary>The node has already lost these shards and must stop them immediately.</summary>
 internal sealed record ShardsLost(IReadOnlyList<ShardId> Shards) : NodeMessage;
 
-/// <summary>A takeover raised the epoch and read the state.</summary>
+/// <summary>A takeover has raised the shard's epoch and read its state.</summary>
 internal sealed record ShardTakenOver(RecoveredShard Recovered) : NodeMessage;
 
 /// <summary>A takeover failed. It is retried after a delay.</summary>

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Nodes;
 /// <summary>Replaces the store in a host that persists nothing, such as a trace. Every shard is new, and every checkpoint commits.</summary>
 internal static class NullStore
 {
-    /// <summary>Settings under which every station stays in memory: of one that left it nothing would come back.</summary>
+    /// <summary>Returns settings that keep every station in memory, because a passivated station cannot be reloaded without a store.</summary>
     public static ShardSettings WithoutStore(this ShardSettings settings) =>
         settings with { HasStore = false, StationsMax = int.MaxValue, PassivateAfterMs = long.MaxValue / 4 };
 

@@ -7,13 +7,13 @@ namespace Analytics.Actors.Core.Nodes;
 internal static class ShardLoads
 {
     /// <summary>
-    /// Reads what a load asks for, and makes the message that reports it. Rows of a shard that has another owner by now are
-    /// not given to the one that asked: they are not the rows that it left.
+    /// Reads the requested rows and returns the message that reports them. Returns <see cref="LoadFenced"/> if the shard has a new owner, which may have
+    /// changed the rows.
     /// </summary>
     public static async ValueTask<NodeMessage> LoadAsync(this ICheckpointStore store, ShardLoad load, CancellationToken cancellation)
     {
         var loaded = await ReadAsync(store, load, cancellation).ConfigureAwait(false);
-        // Asked after the rows were read: an epoch that still stands then stood all the while.
+        // Check the epoch after reading the rows. If the epoch is unchanged, no other owner can have written them.
         var owner = await store.OwnerAsync(load.Shard, cancellation).ConfigureAwait(false);
         return owner.Epoch == load.Epoch ? loaded : new LoadFenced(load);
     }

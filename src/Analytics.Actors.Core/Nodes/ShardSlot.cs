@@ -9,24 +9,24 @@ internal sealed class ShardSlot(ShardId id)
     public ShardId Id => id;
     public ShardPhase Phase { get; set; }
 
-    /// <summary>The version of the configuration that the node ran when it last ordered a takeover.</summary>
+    /// <summary>The node's configuration version when it last requested a takeover.</summary>
     public long TakenOverFor { get; set; }
 
-    /// <summary>The cluster has placed the shard on this node.</summary>
+    /// <summary>True if the cluster has assigned the shard to this node.</summary>
     public bool IsAssigned { get; set; }
     public Shard? Shard { get; set; }
     public long DueMs { get; set; }
 
-    /// <summary>When its last checkpoint was taken, ms.</summary>
+    /// <summary>The time of the shard's latest checkpoint, in ms.</summary>
     public long CheckpointMs { get; set; }
 
-    /// <summary>Calls that ran when the last checkpoint was taken.</summary>
+    /// <summary>The number of calls that were running when the final checkpoint was taken.</summary>
     public int CallsUnfinished { get; set; }
 
-    /// <summary>Its last checkpoint has been taken.</summary>
+    /// <summary>True once the final checkpoint has been taken.</summary>
     public bool IsEnding { get; set; }
 
-    /// <summary>Released to be taken over at once, with another version of the configuration.</summary>
+    /// <summary>True if the shard is being released for an immediate takeover with another configuration version.</summary>
     public bool IsReloading { get; set; }
 
     /// <summary>Why the last takeover failed. Each reason is logged once, regardless of the number of retries.</summary>
@@ -36,15 +36,15 @@ internal sealed class ShardSlot(ShardId id)
     public List<ShardLoad> FailedLoads { get; } = [];
     public long? LoadRetryMs { get; set; }
 
-    /// <summary>Something of it has changed since the last settling.</summary>
+    /// <summary>True if the slot has changed since the last <see cref="NodeCore.Settle"/>.</summary>
     public bool IsTouched { get; set; }
 
-    /// <summary>As of the last <see cref="Refresh"/>: when it wants to hear of time, and whether it has something to write.</summary>
+    /// <summary>The time of the slot's next timer, in ms. <see cref="Refresh"/> updates this value and the two flags below.</summary>
     public long? WakeMs { get; private set; }
     public bool IsDirty { get; private set; }
     public bool IsUrgent { get; private set; }
 
-    /// <summary>A shard is given up when nothing of it runs or waits to leave, or when its time is up.</summary>
+    /// <summary>Returns true if a releasing shard has drained its calls and outputs, or has reached its time limit.</summary>
     public bool ReleaseIsDue(long nowMs) => Phase == ShardPhase.Releasing && (DueMs <= nowMs || Shard!.IsDrained);
 
     public void Refresh()

@@ -5,10 +5,10 @@ namespace Analytics.Actors.Core.Outputs;
 /// <summary>The names of the Kafka headers on the records that a node produces.</summary>
 internal static class Header
 {
-    /// <summary>Who wrote it; see <see cref="Core.Origin"/>.</summary>
+    /// <summary>Identifies the writer of the record. See <see cref="Core.Origin"/>.</summary>
     public const string Origin = "aa-origin";
 
-    /// <summary>The batch that it belongs to.</summary>
+    /// <summary>The id of the batch that the record belongs to.</summary>
     public const string Batch = "aa-batch";
 
     /// <summary>With the value <c>true</c>, marks history: the record updates windows and calls no module.</summary>
@@ -17,7 +17,7 @@ internal static class Header
     /// <summary>With the value <c>true</c>, marks a past result that was computed again. Nodes skip the record.</summary>
     public const string Recomputed = "aa-recomputed";
 
-    /// <summary>The trace context, as W3C has it. An entry may have those of several records; what is sent has one.</summary>
+    /// <summary>The W3C trace context. An outbox entry may have the contexts of several records, but the produced record has only one.</summary>
     public const string TraceParent = "traceparent";
 
     /// <summary>The vendor-specific part of the W3C trace context.</summary>
@@ -37,6 +37,6 @@ internal static class Header
     public static (string Parent, string? State) SplitTrace(string context) =>
         context.IndexOf(';') is >= 0 and var at ? (context[..at], context[(at + 1)..]) : (context, null);
 
-    /// <summary>Who wrote an entry; null where it does not say.</summary>
+    /// <summary>Returns the origin header of an entry, or null if the entry has none.</summary>
     public static string? OriginOf(OutboxEntry entry) => entry.Headers.FirstOrDefault(header => header.Key == Origin).Value;
 }

@@ -8,10 +8,10 @@ namespace Analytics.Actors.Core.Outputs;
 /// <param name="IsHome">True if the batch is in the station's own shard.</param>
 internal readonly record struct PendingBatch(string BatchId, SourcePartition Source, long Offset, long? WindowStartMs = null, bool IsHome = false)
 {
-    /// <summary>The trace context of that record; null: none.</summary>
+    /// <summary>The trace context of the source record; null if it has none.</summary>
     public string? TraceParent { get; init; }
 
-    /// <summary>That record is read again after an operator set the position back.</summary>
+    /// <summary>True if the source record is being read again after an operator rewound the position.</summary>
     public bool IsReprocessed { get; init; }
 
     /// <summary>The timestamp of that record, or the time of the timer that opened the batch, in Unix milliseconds; 0 or less if unknown.</summary>

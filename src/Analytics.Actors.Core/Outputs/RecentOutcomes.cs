@@ -34,13 +34,13 @@ internal sealed class RecentOutcomes
 
     public void Add(in RecentOutcome answer) => At(added++) = new Held(answer);
 
-    /// <summary>The last one of each station and module that came from a call, the newest first.</summary>
-    /// <param name="module">Only this one's; null: all.</param>
+    /// <summary>Returns the latest outcome of an actual call for each station and module, newest first.</summary>
+    /// <param name="module">The module to return outcomes for, or null for all modules.</param>
     public IEnumerable<RecentOutcome> Last(string? module) =>
         NewestFirst().Where(held => held.Outcome.Attempt > 0 && (module is null || held.Outcome.Module == module))
             .DistinctBy(held => (held.Outcome.Station, held.Outcome.Module)).Select(held => held.Whole);
 
-    /// <summary>The newest of one station, and the last of each of its modules, the newest first.</summary>
+    /// <summary>Returns a station's newest outcomes, plus the latest outcome of each of its modules, newest first.</summary>
     public IReadOnlyList<RecentOutcome> Of(string station, int most)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -60,11 +60,11 @@ internal sealed class RecentOutcomes
         private readonly IdBytes batchId;
         private readonly int length;
 
-        // An id that does not fit stays as it is.
+        // An id that does not fit into the inline bytes remains a string.
         public Held(in RecentOutcome answer) =>
             Outcome = Ascii.FromUtf16(answer.BatchId, batchId, out length) == OperationStatus.Done ? answer with { BatchId = "" } : answer;
 
-        /// <summary>Mostly without its batch.</summary>
+        /// <summary>The outcome. Its batch id is empty if the id is stored inline.</summary>
         public RecentOutcome Outcome { get; }
 
         public RecentOutcome Whole => Outcome.BatchId.Length > 0 ? Outcome : Outcome with { BatchId = Encoding.ASCII.GetString(batchId[..length]) };

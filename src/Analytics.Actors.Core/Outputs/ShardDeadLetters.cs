@@ -21,21 +21,21 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     private bool isSweeping;
     private long? sweptMs;
 
-    /// <summary>The number of the last letter; 0 before the first.</summary>
+    /// <summary>The number of the last dead letter; 0 if there has been none.</summary>
     public long LastNumber { get; private set; }
 
-    /// <summary>When it was written, ms.</summary>
+    /// <summary>When the last dead letter was written, in ms.</summary>
     public long LastTimeMs { get; private set; }
 
-    /// <summary>There is something for a checkpoint.</summary>
+    /// <summary>True if the next checkpoint has changes to write.</summary>
     public bool IsDirty => added.Count > 0 || changed.Count > 0 || isSweeping;
 
-    /// <summary>Everything up to this number is no longer kept.</summary>
+    /// <summary>The number up to which, inclusively, dead letters have expired.</summary>
     private long Floor => LastNumber - settings.DeadLettersMax;
 
     internal void Restore(long lastNumber, long lastTimeMs) => (LastNumber, LastTimeMs) = (lastNumber, lastTimeMs);
 
-    /// <summary>Takes a letter, and gives it back as it is kept.</summary>
+    /// <summary>Adds a dead letter and returns it in its stored form.</summary>
     public DeadLetter Add(DeadLetter letter)
     {
         var kept = letter.ForStorage(new DeadLetterId(shard, ++LastNumber));
@@ -44,8 +44,8 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
         return kept;
     }
 
-    /// <summary>Closes a letter; false where that has been done, or it is not kept any more.</summary>
-    /// <param name="letter">Of this shard, or of one that is no more since the number of shards has changed.</param>
+    /// <summary>Closes a dead letter. Returns false if it is already closed or has expired.</summary>
+    /// <param name="letter">A dead letter of this shard, or of a shard that resharding has removed.</param>
     public bool Close(DeadLetterId letter, DeadLetterState state, string by, long nowMs)
     {
         var isOwn = letter.Shard == shard;
@@ -54,11 +54,11 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
         return true;
     }
 
-    /// <summary>Once an hour, as long as there may be letters, the next checkpoint drops those that are too old.</summary>
+    /// <summary>Makes the next checkpoint delete dead letters that are too old. This happens once an hour while dead letters may exist.</summary>
     public void TimePassed(long nowMs)
     {
         if (nowMs - sweptMs < SweepIntervalMs) return;
-        // A day longer than any letter is kept: what is dropped at a time has a bound.
+        // Sweeping continues for a day after the last dead letter has expired, because each sweep deletes a limited number.
         if (LastNumber == 0 || nowMs > LastTimeMs + settings.DeadLetterTtlMs + (24 * SweepIntervalMs)) return;
         sweptMs = nowMs;
         isSweeping = true;
@@ -81,7 +81,7 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
         return taken;
     }
 
-    /// <summary>What has been kept long enough; to be taken before what was added. Null: nothing is to be looked for.</summary>
+    /// <summary>Returns the dead letters to expire, or null if no check is needed. Call this before <see cref="TakeAdded"/>.</summary>
     public DeadLetterExpiry? TakeExpired(long nowMs)
     {
         if (!isSweeping && (added.Count == 0 || Floor < 1)) return null;

@@ -59,7 +59,7 @@ internal sealed record StationsPassivated(ShardId Shard, int Count) : ShardEvent
 internal sealed record CallEnded(
     ShardId Shard, string Station, string Module, CallOutcomeKind Outcome, string Reason, bool IsFinal, long InputMs) : ShardEvent(Shard)
 {
-    /// <summary>The window of event time that the module was called for; null where it is called for none.</summary>
+    /// <summary>The event-time window that the module was called for; null if the call was not for a window.</summary>
     public EventSpan? Span { get; init; }
 }
 

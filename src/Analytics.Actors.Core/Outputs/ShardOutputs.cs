@@ -19,10 +19,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     // A record of this size fits Kafka's default max.message.bytes, and a key of this size holds any topic name and partition.
     private const int BrokerDefaultBytes = 1_000_000, DeadLetterKeyBytes = 260;
 
-    // A piece's tag and length in its envelope.
+    // The size of an element's protobuf tag and length in its envelope.
     internal const int PieceOverhead = 8;
 
-    // By the lane in which they go.
+    // The queued messages, by channel and destination shard.
     private readonly SortedDictionary<TopicPartition, List<Answer>> answers = [];
     private readonly SortedDictionary<TopicPartition, List<Manifest>> manifests = [];
     private readonly SortedDictionary<TopicPartition, List<RecordParts>> forwarded = [];
@@ -34,10 +34,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public List<ShardEvent> Events { get; } = [];
     public RecentOutcomes Recent { get; } = new();
 
-    /// <summary>Something waits to leave: the next checkpoint is urgent.</summary>
+    /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
     public bool IsWaiting => answers.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
 
-    /// <summary>Bytes for other shards that are not in the outbox yet.</summary>
+    /// <summary>The size of the messages for other shards that are not in the outbox yet, in bytes.</summary>
     public long ForwardedBytes { get; private set; }
 
     public ShardId Shard => shard;
@@ -58,22 +58,22 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         Waiting(answers, MessageChannel.Batches, answer.Topic, answer.Partition, to).Add(answer);
     }
 
-    /// <summary>Announces batches of a record to their shard, with the next checkpoint.</summary>
+    /// <summary>Queues a record's manifest for the shard that owns its batches. The next checkpoint puts the manifest into the outbox.</summary>
     public void Announce(int to, Manifest manifest)
     {
         ForwardedBytes += manifest.CalculateSize();
         Waiting(manifests, MessageChannel.Batches, manifest.Topic, manifest.Partition, to).Add(manifest);
     }
 
-    /// <summary>Sends parts that belong to another shard there, with the next checkpoint.</summary>
+    /// <summary>Queues station events for the shard that owns their stations. The next checkpoint puts the events into the outbox.</summary>
     public void Forward(int to, RecordParts parts)
     {
         ForwardedBytes += parts.CalculateSize();
         Waiting(forwarded, MessageChannel.Events, parts.Topic, parts.Partition, to).Add(parts);
     }
 
-    /// <summary>Puts a record for an output topic into the outbox; one that is too large to send becomes a dead letter, and has no origin.</summary>
-    /// <param name="traces">Of the records that led to it.</param>
+    /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
+    /// <param name="traces">The trace contexts of the records that caused the output.</param>
     public Origin? Upload(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces = default)
     {
         if (FindExcess(topic, key, value.Length, batchId) is { } excess)
@@ -97,7 +97,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         return $"is {valueBytes} bytes, which exceeds the limit of {most} bytes ({limit})";
     }
 
-    /// <summary>Writes a dead letter: a record of its topic, and a row of the store.</summary>
+    /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
     public void Reject(DeadLetter letter)
     {
         letter = DeadLetters.Add(letter);
@@ -107,20 +107,20 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>
-    /// The broker has everything of a destination before this sequence and does not take this entry: it becomes a dead letter, for which
-    /// those behind it wait.
+    /// Handles an entry that the broker rejected after it accepted all earlier entries of the destination. The entry becomes a dead letter, and later
+    /// entries wait until that dead letter has committed.
     /// </summary>
     public void Refused(TopicPartition destination, long sequence, string why, long nowMs)
     {
-        // A letter that its topic does not take stands in the store.
+        // A dead letter that the dead letter topic rejects is still in the store.
         if (Outbox.Refused(destination, sequence) is not { } entry || destination.Topic == settings.DeadLetterTopic) return;
         var reason = new Rejection("output-refused", $"{destination} rejected output record {Header.OriginOf(entry)}: {why}");
         Reject(DeadLetter.Of(new SourcePartition(destination.Topic, 0, destination.Partition), -1, 0, "", reason, entry.Value, nowMs));
     }
 
     /// <summary>
-    /// Sends a dead letter through the normal path again, as a new record. Letters of one station (where it is not known:
-    /// of one source partition) share a partition of the topic, so they arrive in the order of these calls.
+    /// Replays a dead letter as a new record. The dead letters of one station share a partition of the replay topic, so they arrive in call order. If the
+    /// station is unknown, the source partition is used as the key.
     /// </summary>
     public void Replay(DeadLetter letter, long nowMs)
     {
@@ -146,9 +146,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>
-    /// Results of calls that an earlier release made go to their stations, where later ones have been from the first. Nobody reads them back any more.
+    /// Forwards the results of calls that an earlier release made to their stations, because uploads are not read back from Kafka. The results of newer
+    /// calls are already stored in their stations.
     /// </summary>
-    /// <param name="origin">That of the upload which tells of them.</param>
+    /// <param name="origin">The origin of the upload that reports the results.</param>
     public void Return(string topic, in Origin origin, IReadOnlyList<KeyValuePair<string, ReadOnlyMemory<byte>>> results, long nowMs)
     {
         if (settings.Pipeline.Plans.ReadersOf(topic).IsEmpty) return;
@@ -156,7 +157,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         {
             var (station, result) = results[index];
             var part = new Part { Station = station, Index = index, Items = { UnsafeByteOperations.UnsafeWrap(UploadWriter.Item(station, result)) } };
-            // Each shard returns a run of its own: no partition has so many lives.
+            // The incarnation gives each shard its own deduplication stream. No real partition reaches such an incarnation number.
             var returned = new RecordParts
             {
                 Topic = topic,
@@ -172,11 +173,11 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         }
     }
 
-    /// <summary>Packs what waits for other shards into envelopes and puts them into the outbox; part of taking a checkpoint.</summary>
+    /// <summary>Packs the queued messages for other shards into envelopes and adds them to the outbox. Called when a checkpoint is taken.</summary>
     public void Pack(long nowMs)
     {
         Pack(forwarded, nowMs, records => new PartsEnvelope { Records = { records } });
-        // Manifests go first: an answer that finds its batch need not be held.
+        // Manifests go first, because an outcome that finds its batch need not be buffered.
         Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
         Pack(answers, nowMs, given => new BatchEnvelope { Answers = { given } });
         ForwardedBytes = 0;

@@ -3,23 +3,25 @@ namespace Analytics.Actors.Core.Outputs;
 /// <summary>An operator command for one station.</summary>
 internal enum StationCommand
 {
-    /// <summary>Windows go on; what would call modules answers nothing, until it is resumed.</summary>
+    /// <summary>Pauses the station. Its windows are still updated, but triggers end without a result until the station is resumed.</summary>
     Pause = 1,
     /// <summary>Resumes the station, so the next trigger calls its modules again.</summary>
     Resume = 2,
-    /// <summary>Its state is deleted; the next record makes it anew.</summary>
+    /// <summary>Deletes the station's state. The next record re-creates the station.</summary>
     Forget = 3,
 }
 
 /// <summary>The outcome of an operator command for a station.</summary>
 internal enum StationCommandOutcome
 {
-    /// <summary>A checkpoint that holds its effect has committed.</summary>
+    /// <summary>A checkpoint with the command's effect has committed.</summary>
     Done = 1,
-    /// <summary>There is no such station: nothing was done.</summary>
+    /// <summary>The station does not exist, so the command was not executed.</summary>
     UnknownStation = 2,
-    /// <summary>The shard is not run by this node in that epoch: nothing was done.</summary>
+    /// <summary>This node does not run the shard in the given epoch, so the command was not executed.</summary>
     NotCarriedOut = 3,
-    /// <summary>The shard was given up before the checkpoint was known to have committed: look at the station.</summary>
+    /// <summary>
+    /// The node gave up the shard before the checkpoint was known to have committed. Inspect the station to see whether the command took effect.
+    /// </summary>
     Unknown = 4,
 }

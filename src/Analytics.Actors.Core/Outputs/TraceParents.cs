@@ -3,7 +3,7 @@ namespace Analytics.Actors.Core.Outputs;
 /// <summary>The distinct W3C trace contexts of the records that led to a call or an upload, newest last. Only the host creates and parses them.</summary>
 internal struct TraceParents
 {
-    // A window of event time may gather any number of records.
+    // The count is limited because an event-time window may collect any number of records.
     private const int MaxCount = 32;
 
     private List<string>? all;
@@ -19,7 +19,7 @@ internal struct TraceParents
         return traces;
     }
 
-    /// <param name="one">Null or empty: none.</param>
+    /// <param name="one">A trace context. Null and empty strings are ignored.</param>
     public void Add(string? one)
     {
         if (string.IsNullOrEmpty(one) || all?.Contains(one) == true) return;

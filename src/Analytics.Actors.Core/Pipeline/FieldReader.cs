@@ -13,7 +13,7 @@ internal enum FieldFeatures
     Computed = 2,
     Type = 4,
 
-    /// <summary>Numbers alone, and one of them as the default.</summary>
+    /// <summary>The fields hold only numbers, and a default must be a number.</summary>
     Numbers = 8,
 }
 
@@ -29,10 +29,10 @@ internal static class FieldReader
         "a field path, or { \"from\": PATH, \"as\": NAME, \"type\": KIND, \"default\": VALUE, \"min\": NUMBER, \"max\": NUMBER, "
             + "\"none\": NUMBER, \"scale\": NUMBER } or { \"indexOf\": PATH, \"as\": NAME }";
 
-    /// <summary>Whether a topic of this shape has a <c>fields</c> list; the others name their series, or take everything.</summary>
+    /// <summary>Returns true if a topic of this shape has a <c>fields</c> list. Other shapes declare their series or keep all fields.</summary>
     public static bool Selects(ShapeKind shape) => shape is ShapeKind.Fields or ShapeKind.Columns or ShapeKind.Devices or ShapeKind.Tariff or ShapeKind.Orders;
 
-    /// <summary>The topic's key <c>fields</c>.</summary>
+    /// <summary>Reads the topic's key <c>fields</c>.</summary>
     public static IReadOnlyList<FieldSelection> ReadSelected(ConfigurationObject topic, ShapeKind shape)
     {
         topic.Forbid("fields", !Selects(shape), shape is ShapeKind.Grid or ShapeKind.Aligned
@@ -45,7 +45,7 @@ internal static class FieldReader
             : [];
     }
 
-    /// <summary>A list of fields with different names.</summary>
+    /// <summary>Reads a list of fields, whose names must be distinct.</summary>
     public static List<FieldSelection> ReadList(ConfigurationValue value, FieldFeatures features)
     {
         var fields = new List<FieldSelection>();
@@ -135,10 +135,10 @@ internal static class FieldReader
         }
     }
 
-    // The raw text may hold comments, which only a configuration file understands.
+    // The raw text may contain comments, which are valid only in a configuration file.
     private static string Plain(JsonElement element) => JsonSerializer.Serialize(element, PlainJson);
 
-    /// <summary>The value as a path of members; null (and a problem) where it is none.</summary>
+    /// <summary>Reads the value as a field path. If it is not a path, reports a problem and returns null.</summary>
     public static string? Path(ConfigurationValue value)
     {
         if (value.Text("a field path") is not { } path) return null;

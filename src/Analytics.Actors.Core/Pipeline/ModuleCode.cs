@@ -13,7 +13,7 @@ internal sealed partial record ModuleCode(ModuleLanguage Language, string Locati
 {
     public const string Form = "\"python:PACKAGE.MODULE:FUNCTION\" or \"csharp:FILE.dll#NAMESPACE.TYPE\", located in a folder that the node allows";
 
-    /// <summary>Null for a text of another form.</summary>
+    /// <summary>Parses a code location. Returns null if the text does not match <see cref="Form"/>.</summary>
     public static ModuleCode? TryParse(string text)
     {
         if (text.Length > ConfigurationValue.TextLengthMax) return null;
@@ -21,13 +21,13 @@ internal sealed partial record ModuleCode(ModuleLanguage Language, string Locati
             return new ModuleCode(ModuleLanguage.Python, python.Groups["place"].Value, python.Groups["name"].Value);
         if (CSharpForm().Match(text) is not { Success: true } csharp) return null;
         var file = csharp.Groups["place"].Value;
-        // Only what lies below a folder: no way up, and none from the root.
+        // The file must be inside an allowed folder, so parent segments and absolute paths are rejected.
         return file.Split('/').Any(part => part is "" or "." or "..") ? null : new ModuleCode(ModuleLanguage.CSharp, file, csharp.Groups["name"].Value);
     }
 
     public override string ToString() => Language == ModuleLanguage.Python ? $"python:{Location}:{Name}" : $"csharp:{Location}#{Name}";
 
-    // Names that begin with an underscore are not meant for others.
+    // Function names that begin with an underscore are private, so they are rejected.
     [GeneratedRegex(@"^python:(?<place>[\p{L}_][\p{L}\p{N}_]*(\.[\p{L}_][\p{L}\p{N}_]*)*):(?<name>\p{L}[\p{L}\p{N}_]*(\.\p{L}[\p{L}\p{N}_]*)*)\z",
         RegexOptions.CultureInvariant)]
     private static partial Regex PythonForm();

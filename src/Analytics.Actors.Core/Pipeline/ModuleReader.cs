@@ -13,13 +13,13 @@ internal sealed record ModuleDraft(ConfigurationObject Section, ModuleConfigurat
     public IReadOnlyList<(string Text, ConfigurationValue Value)> Topics { get; init; } = [];
     public IReadOnlyList<(string Text, ConfigurationValue Value)> DependsOn { get; init; } = [];
 
-    /// <summary>Those of <see cref="DependsOn"/> whose output is taken as it is.</summary>
+    /// <summary>The entries of <see cref="DependsOn"/> whose current output the module reads without waiting.</summary>
     public IReadOnlySet<string> NotAwaited { get; init; } = new HashSet<string>();
 
-    /// <summary>Null: all topics, or any (see the module).</summary>
+    /// <summary>The required topics; null if the module requires all topics or any topic (see <see cref="ModuleConfiguration.RequiresAny"/>).</summary>
     public IReadOnlyList<(string Text, ConfigurationValue Value)>? Requires { get; init; }
 
-    /// <summary>The topics whose records call it; null: all of its topics.</summary>
+    /// <summary>The topics whose records trigger the module; null if all of its topics do.</summary>
     public IReadOnlyList<(string Text, ConfigurationValue Value)>? Triggers { get; init; }
 }
 
@@ -107,7 +107,7 @@ internal static class ModuleReader
         return draft;
     }
 
-    // Names, or objects that say more of one.
+    // Each entry is a module name, or an object with a name and options.
     private static (IReadOnlyList<(string, ConfigurationValue)> Modules, IReadOnlySet<string> NotAwaited) ReadDependencies(ConfigurationObject section)
     {
         var modules = new OrderedDictionary<string, ConfigurationValue>(StringComparer.Ordinal);

@@ -17,11 +17,11 @@ internal sealed record PipelineReadResult(PipelineConfiguration? Configuration, 
 /// </summary>
 internal static class PipelineReader
 {
-    /// <summary>That of a pipeline that names none.</summary>
+    /// <summary>The time zone of a pipeline that does not configure one.</summary>
     internal static readonly LocalClock DefaultTimeZone = LocalClock.Of(TimeSpan.FromHours(8));
 
     /// <summary>Reads a pipeline from its file's content.</summary>
-    /// <param name="utf8">The bytes of the file; JSON in which comments and trailing commas are allowed.</param>
+    /// <param name="utf8">The file's content as JSON. Comments and trailing commas are allowed.</param>
     /// <param name="file">The file's name, for messages.</param>
     public static PipelineReadResult Read(ReadOnlyMemory<byte> utf8, string file)
     {
@@ -49,7 +49,7 @@ internal static class PipelineReader
             if (!root.Has(key)) root.ReportMissing(key, "is required. Use { } if there are none");
         }
 
-        // Output topics come first: a topic of that name has other defaults.
+        // Modules are read first, because a topic has different defaults if it is a module's output topic.
         var modules = ModuleReader.ReadAll(root.Section("modules"));
         var outputs = PipelineRules.OutputTopics(modules);
         var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower)) ?? IdCase.Sensitive;
@@ -105,7 +105,7 @@ internal static class PipelineReader
         return topics;
     }
 
-    /// <summary>The key timeZone of the pipeline or of a topic; null where it is not there, or wrong.</summary>
+    /// <summary>Reads the key <c>timeZone</c> of the pipeline or of a topic. Returns null if the key is missing or invalid.</summary>
     internal static LocalClock? ReadTimeZone(ConfigurationObject section)
     {
         if (section.Find("timeZone") is not { } value) return null;
@@ -114,7 +114,7 @@ internal static class PipelineReader
         return null;
     }
 
-    // Master data say it once, and all topics of the station go by it.
+    // One master data topic provides a station's time zone, which then applies to all topics of that station.
     private static StationZoneSource? ReadStationTimeZone(ConfigurationObject root, IReadOnlyDictionary<string, TopicConfiguration> topics)
     {
         if (root.Find("stationTimeZone") is not { } value) return null;

@@ -7,7 +7,9 @@ namespace Analytics.Actors.Core.Pipeline;
 /// </summary>
 internal static class PipelineRules
 {
-    /// <summary>Output topic to module, in the file's order. Two modules must not share one: nobody could tell whose a result is.</summary>
+    /// <summary>
+    /// Maps each output topic to its module, in file order. Modules must not share an output topic, because their results could not be distinguished.
+    /// </summary>
     public static IReadOnlyDictionary<string, string> OutputTopics(IReadOnlyDictionary<string, ModuleDraft> modules)
     {
         var outputs = new OrderedDictionary<string, string>(StringComparer.Ordinal);
@@ -21,7 +23,7 @@ internal static class PipelineRules
         return outputs;
     }
 
-    /// <summary>The modules with all names resolved.</summary>
+    /// <summary>Returns the modules with all references resolved.</summary>
     public static OrderedDictionary<string, ModuleConfiguration> Resolve(
         IReadOnlyDictionary<string, ModuleDraft> modules, IReadOnlyDictionary<string, string> outputs,
         IReadOnlyDictionary<string, TopicConfiguration> topics, ConfigurationProblems problems)
@@ -34,7 +36,7 @@ internal static class PipelineRules
             RejectGlobalTriggers(module, topics, problems);
             if (module is { Enabled: true, Handler: not null }) CheckHandlerOutput(module, resolved, topics, problems);
             if (module.Span is not null) ValidateSpans(module, modules[name], topics);
-            // Follows from much else, a topic's scope for one: said alone, or it only repeats what is said already.
+            // This problem often follows from another one, such as a wrong scope. It is therefore reported only if there are no other problems.
             if (problems.Errors.Count == 0) RejectUntriggered(module, modules[name], topics);
         }
 
@@ -142,7 +144,7 @@ internal static class PipelineRules
         {
             foreach (var (module, value) in draft.DependsOn)
             {
-                // Its own last result is what a module remembers.
+                // A module may read its own last result as its state, which is not a cycle.
                 var remembers = module == draft.Module.Name && draft.NotAwaited.Contains(module);
                 if (modules.ContainsKey(module) && !remembers) yield return (module, value);
             }
@@ -191,7 +193,7 @@ internal static class PipelineRules
         else problems.Warn(path, shown, $"{reads}, so it receives what the handler returns and not the stations' own results");
     }
 
-    /// <summary>What gathers entries for the spans of modules, by the window's name.</summary>
+    /// <summary>Returns the configurations of the windows that collect entries for the modules' event-time windows, by window name.</summary>
     public static IReadOnlyDictionary<string, TopicConfiguration> Spans(
         IReadOnlyDictionary<string, ModuleConfiguration> modules, IReadOnlyDictionary<string, TopicConfiguration> topics) =>
         modules.Values.Where(module => module.Enabled)
@@ -208,7 +210,7 @@ internal static class PipelineRules
         });
     }
 
-    /// <summary>Neither topics nor modules have an at sign in their names.</summary>
+    /// <summary>Returns the window name <c>topic@module</c>. It is unambiguous, because topic and module names cannot contain an at sign.</summary>
     public static string SpanName(string topic, string module) => $"{topic}@{module}";
 
     /// <summary>Splits a window name of the form <c>topic@module</c> into the topic and the module.</summary>

@@ -9,7 +9,7 @@ internal static class PositionText
 {
     public const string Form = "earliest, latest, or a timestamp such as 2025-11-04T00:00:00+08:00";
 
-    /// <summary>Reads <see cref="Form"/>. A time without a zone is in the pipeline's own, as it is in payloads.</summary>
+    /// <summary>Parses a position in the format <see cref="Form"/>. A time without a zone is in the pipeline's time zone, as in payloads.</summary>
     public static bool TryRead(string text, LocalClock timeZone, out StartPosition place)
     {
         place = text switch
@@ -22,7 +22,10 @@ internal static class PositionText
         return place.Kind != StartKind.Group;
     }
 
-    /// <summary>Reads a place as the pipeline's file has it, where a time or a group stands behind what it is; null where it is none.</summary>
+    /// <summary>
+    /// Parses a position from the pipeline file, where timestamps and groups have the prefixes <c>timestamp:</c> and <c>group:</c>. Returns null if the
+    /// text is invalid.
+    /// </summary>
     internal static StartPosition? ReadConfigured(string? text, LocalClock timeZone)
     {
         const string timestamp = "timestamp:", group = "group:";

@@ -58,7 +58,7 @@ internal static class ShapeReader
     private static Shape ReadName(ConfigurationValue value, UpdateMode mode, ShapeKind fallback)
     {
         if (value.Choice(Kinds) is not { } kind) return Fallback(mode, fallback);
-        // Where the mode does not fit, that is said already, and it says what to write instead.
+        // If the mode does not fit, the caller reports that problem together with the correct declaration.
         if (kind is not (ShapeKind.Fields or ShapeKind.Flat) && Fits(mode, kind)) value.Reject($"this shape must be declared as an object: {Example(kind)}");
         return new Shape(kind);
     }
@@ -73,7 +73,7 @@ internal static class ShapeReader
         }
 
         if (kindValue.Choice(Kinds) is { } known) kind = known;
-        // The other keys belong to a kind that nobody knows: nothing to say about them.
+        // The kind is unknown, so the other keys cannot be validated.
         else return Fallback(mode, fallback);
 
         var member = section.Find("member")?.Text("the name of the module input field that contains the shape");
@@ -134,7 +134,7 @@ internal static class ShapeReader
 
     private static TariffConfiguration? ReadTariff(ConfigurationObject section)
     {
-        // Some have no numbered members, but dates between which they are valid.
+        // Some tariffs have no numbered fields, only a validity period.
         var isRun = section.Has("prefix") || section.Has("count") || !(section.Has("from") || section.Has("until"));
         var prefix = isRun ? ReadRequired(section, "prefix", "the name prefix of the numbered fields") : "";
         var name = section.Find("name")?.Text("the name of the list in the module input") ?? prefix;
@@ -162,14 +162,14 @@ internal static class ShapeReader
         }
     }
 
-    /// <summary>The mode of a topic that names none.</summary>
+    /// <summary>Returns the mode of a topic that does not declare one.</summary>
     public static UpdateMode DefaultMode(ConfigurationObject topic, UpdateMode fallback) =>
         topic.Find("shape") is { Kind: JsonValueKind.Object } shape && shape.Element.TryGetProperty("kind", out var kind)
         && kind.ValueKind == JsonValueKind.String && kind.ValueEquals("grid") ? UpdateMode.Merge : fallback;
 
     private static bool Fits(UpdateMode mode, ShapeKind kind) => ModesOf(kind).Contains(mode);
 
-    // The usual one first.
+    // The usual mode comes first.
     private static UpdateMode[] ModesOf(ShapeKind kind) => kind switch
     {
         ShapeKind.Grid => [UpdateMode.Merge, UpdateMode.Replace],
@@ -179,7 +179,7 @@ internal static class ShapeReader
         _ => [UpdateMode.Append, UpdateMode.Replace, UpdateMode.Merge],
     };
 
-    // What a topic counts as while its shape is missing or wrong.
+    // The shape that is assumed if the topic's shape is missing or invalid.
     private static Shape Fallback(UpdateMode mode, ShapeKind fallback) => new(Fits(mode, fallback) ? fallback : KindOf(mode));
 
     private static ShapeKind KindOf(UpdateMode mode) => mode switch

@@ -18,10 +18,10 @@ internal static class TopicReader
     public static bool IsTopicName(string name) =>
         name.Length is > 0 and <= 249 && name is not ("." or "..") && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
-    /// <summary>A path of members joined by dots, none of them empty.</summary>
+    /// <summary>Returns true if the text is a dot-separated field path without empty segments.</summary>
     public static bool IsPath(string path) => path.Split('.').All(member => member.Trim().Length > 0);
 
-    /// <summary>A module's output topic that the file does not declare: a batch upload, or a single result.</summary>
+    /// <summary>Returns the default configuration of a module's output topic, whose records are batch uploads or single results.</summary>
     public static TopicConfiguration Output(string name, string module) => new()
     {
         Name = name,
@@ -251,7 +251,7 @@ internal static class TopicReader
         return forms;
     }
 
-    // Members that are called "object" or "list" need this form, and so does the single result of a module.
+    // The object form is needed for fields named "object" or "list", and for the single result of a module.
     private static EnvelopeForm? ReadEnvelopeObject(ConfigurationObject section)
     {
         var member = section.Find("member")?.Text("the name of the field that contains the list");
@@ -262,7 +262,7 @@ internal static class TopicReader
         return single is null ? null : new EnvelopeForm(EnvelopeKind.Output);
     }
 
-    // One value, or a list that must not be empty.
+    // Accepts a single value or a non-empty list.
     private static IReadOnlyList<ConfigurationValue> TextOrList(ConfigurationValue value, string form)
     {
         if (value.Kind is JsonValueKind.String or JsonValueKind.Object) return [value];

@@ -5,13 +5,13 @@ namespace Analytics.Actors.Core.Pipeline;
 /// <summary>A layer that common tools put around a record value: an envelope, a prefix or compression.</summary>
 internal enum Wrapping
 {
-    /// <summary>Kafka Connect's JsonConverter: an object with <c>schema</c> and <c>payload</c>.</summary>
+    /// <summary>The format of Kafka Connect's JsonConverter: an object with <c>schema</c> and <c>payload</c>.</summary>
     Connect,
-    /// <summary>A change event of Debezium: <c>op</c>, <c>before</c>, <c>after</c>.</summary>
+    /// <summary>A Debezium change event with <c>op</c>, <c>before</c> and <c>after</c>.</summary>
     Debezium,
     /// <summary>A CloudEvent in structured mode: <c>data</c> or <c>data_base64</c>.</summary>
     CloudEvents,
-    /// <summary>The five bytes of a schema registry in front of JSON.</summary>
+    /// <summary>JSON that follows the five-byte header of a schema registry.</summary>
     JsonSchema,
     Gzip,
     Zlib,
@@ -32,7 +32,7 @@ internal static class Wrappings
 
     public static string NameOf(Wrapping wrapping) => Names.First(name => name.Value == wrapping).Name;
 
-    /// <summary>The key's value as the file has it: one name, or a list of several.</summary>
+    /// <summary>Formats the layers as in the pipeline file: one name, or a list of names.</summary>
     public static string Write(IReadOnlyList<Wrapping> layers) =>
         layers.Count == 1 ? $"\"{NameOf(layers[0])}\"" : $"[{string.Join(", ", layers.Select(layer => $"\"{NameOf(layer)}\""))}]";
 

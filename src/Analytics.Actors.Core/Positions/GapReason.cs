@@ -3,15 +3,15 @@ namespace Analytics.Actors.Core.Positions;
 /// <summary>Why consumption cannot continue at the stored position.</summary>
 internal enum GapReason
 {
-    /// <summary>The log begins above the position: retention was shorter than the outage.</summary>
+    /// <summary>The log starts after the position, because the outage was longer than the retention.</summary>
     Trimmed,
 
-    /// <summary>Another record stands where the last one read stood, or the log ends before it: the topic was made anew.</summary>
+    /// <summary>The topic was re-created. The offset of the last record read holds a different record, or the log ends before that offset.</summary>
     Recreated,
 
-    /// <summary>The position is above the log's end: the topic was made anew, or its end was lost with a broker.</summary>
+    /// <summary>The position is beyond the end of the log. The topic was re-created, or a broker failure lost the end of the log.</summary>
     BeyondEnd,
 
-    /// <summary>An operator said so.</summary>
+    /// <summary>An operator changed the position.</summary>
     Operator,
 }

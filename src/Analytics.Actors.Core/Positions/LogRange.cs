@@ -5,7 +5,7 @@ namespace Analytics.Actors.Core.Positions;
 /// <param name="High">The log end offset, which the next record receives.</param>
 internal readonly record struct LogRange(long Low, long High)
 {
-    /// <summary>Reading can go on at this position: the end itself is inside.</summary>
+    /// <summary>Returns true if reading can continue at this position. The log end offset is a valid position.</summary>
     public bool Contains(long position) => position >= Low && position <= High;
 
     /// <summary>True if the log has a record at this offset, or had one before compaction.</summary>

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Protocol;
 /// </summary>
 internal static class EventMessages
 {
-    /// <summary>The record as a message, with its own copy of the bytes.</summary>
+    /// <summary>Converts a record to a message, which has its own copy of the bytes.</summary>
     public static RecordParts Of(RoutedEvents from, in RoutedEvents.Record record)
     {
         var message = new RecordParts
@@ -26,7 +26,7 @@ internal static class EventMessages
                 Station = System.Text.Encoding.UTF8.GetString(part.Station.Span), Index = part.Index, Ordinal = part.Ordinal, Removes = part.Removes,
                 OfKey = part.OfKey, Rejected = part.Rejected?.Clone(),
             };
-            // They are a slice of the record's.
+            // The rejected bytes are a slice of the record's buffer.
             if (added.Rejected is { } rejected) rejected.Bytes = ByteString.CopyFrom(rejected.Bytes.Span);
             foreach (ref readonly var item in from.Items.Of(part.Items)) added.Items.Add(ByteString.CopyFrom(item.Span));
             foreach (var index in from.ItemIndexes.Of(part.ItemIndexes)) added.ItemIndexes.Add(index);
@@ -38,7 +38,7 @@ internal static class EventMessages
         return message;
     }
 
-    /// <summary>Adds what a message says.</summary>
+    /// <summary>Adds the record and the station events of a message to the tables.</summary>
     public static void Add(RecordParts message, RoutedEvents to)
     {
         var (firstPart, firstBatch) = (to.Events.Count, to.Batches.Count);

@@ -11,7 +11,7 @@ internal sealed class RoutedEvents
     /// <summary>The station events that one source record holds for one shard.</summary>
     public struct Record
     {
-        /// <summary>The shard that it is for; of what was read from an envelope it is not set.</summary>
+        /// <summary>The destination shard. It is not set for a record that was read from an envelope.</summary>
         public int Shard;
         public string Topic;
         public int Incarnation;
@@ -41,22 +41,22 @@ internal sealed class RoutedEvents
     /// <summary>A station event: the items that one record holds for one station, or a rejected piece of the record.</summary>
     public struct Event
     {
-        /// <summary>UTF-8.</summary>
+        /// <summary>The station id in UTF-8.</summary>
         public ReadOnlyMemory<byte> Station;
         public int Index;
         public int Ordinal;
         public RejectedPart? Rejected;
 
-        /// <summary>What the station has of the topic goes; without a station it is about nobody.</summary>
+        /// <summary>True for a tombstone, which removes the station's data of the topic. A tombstone without a station removes nothing.</summary>
         public bool Removes;
 
-        /// <summary>The record's key alone names the station.</summary>
+        /// <summary>True if only the record's key identifies the station.</summary>
         public bool OfKey;
 
         /// <summary>The declaration or device window of each item. Null unless the source has derived readers.</summary>
         public string[]? ItemTopics;
 
-        /// <summary>Its items, their indexes where they do not count on from <see cref="Index"/>, and its own batches.</summary>
+        /// <summary>The event's items, their indexes unless they are consecutive from <see cref="Index"/>, and the event's own batches.</summary>
         public RowRange Items, ItemIndexes, Batches;
     }
 
@@ -100,7 +100,7 @@ internal sealed class RoutedEvents
 /// <summary>A list that reuses its memory and lets callers modify rows in place.</summary>
 internal sealed class RowList<T>
 {
-    // More than this is not kept for the next time.
+    // Clear releases an array with more rows than this.
     private const int KeptMax = 16_384;
 
     private T[] rows = new T[4];
@@ -115,7 +115,7 @@ internal sealed class RowList<T>
 
     public ReadOnlyMemory<T> MemoryOf(RoutedEvents.RowRange run) => rows.AsMemory(0, Count).Slice(run.First, run.Count);
 
-    /// <summary>Adds a row with nothing in it.</summary>
+    /// <summary>Adds an empty row and returns a reference to it.</summary>
     public ref T Add()
     {
         if (Count == rows.Length) Array.Resize(ref rows, 2 * Count);
@@ -124,7 +124,7 @@ internal sealed class RowList<T>
 
     public void Add(T row) => Add() = row;
 
-    /// <summary>The rows added since there were so many.</summary>
+    /// <summary>Returns the range of the rows that were added since the count was <paramref name="first"/>.</summary>
     public RoutedEvents.RowRange Since(int first) => new(first, Count - first);
 
     /// <summary>Keeps only the first rows.</summary>

@@ -14,7 +14,7 @@ internal sealed class EnvelopePlan
 {
     public const int NoRank = int.MaxValue;
 
-    /// <summary>As many id paths find room on the stack; nobody has more.</summary>
+    /// <summary>The maximum number of id paths whose working memory is allocated on the stack. Real configurations have fewer paths.</summary>
     public const int PathsOnStack = 8;
 
     private static readonly ConditionalWeakTable<TopicConfiguration, EnvelopePlan> Plans = new();
@@ -47,7 +47,7 @@ internal sealed class EnvelopePlan
             }
         }
 
-        // Behind a form that every object has they are never looked at.
+        // Every object matches the object form, so forms with a later rank are never reached.
         members.RemoveAll(member => member.Rank > ObjectRank);
         IsGlobal = topic.Scope == TopicScope.Global;
         StationNames = topic.StationPaths.Where(path => !path.Contains('.')).Select(Encoding.UTF8.GetBytes).ToArray();
@@ -85,43 +85,43 @@ internal sealed class EnvelopePlan
     /// <summary>The part of the record schema that splitting needs. It is built when the first record needs lenient parsing.</summary>
     public ValueSchema Schema => due ??= RecordSchema();
 
-    /// <summary>For a record that is a list where one object is due.</summary>
+    /// <summary>The plan for a record that is a list although the topic expects one object.</summary>
     public EnvelopePlan AsList => asList ??= new EnvelopePlan(topic with { Envelope = [new EnvelopeForm(EnvelopeKind.List)] });
     public int ObjectRank { get; } = NoRank;
     public int OutputRank { get; } = NoRank;
     public bool AllowsList { get; }
 
-    /// <summary>The id paths that are plain member names; used where all are.</summary>
+    /// <summary>The id paths that are plain field names. They are used if no path is nested.</summary>
     public byte[][] StationNames { get; }
 
-    /// <summary>The members of a record that its envelope or its ids are made of.</summary>
+    /// <summary>The record's fields that hold its items or its ids.</summary>
     public FieldRole[] Roles { get; }
 
-    /// <summary>The names of a record that is an object; their slots are places in <see cref="Roles"/>.</summary>
+    /// <summary>The field name cache for a record that is an object. Its slots are indexes into <see cref="Roles"/>.</summary>
     public FieldNameCache RecordNames { get; }
 
-    /// <summary>The names of an item of a list; their slots are places in <see cref="StationNames"/>.</summary>
+    /// <summary>The field name cache for the items of a list. Its slots are indexes into <see cref="StationNames"/>.</summary>
     public FieldNameCache ItemNames { get; }
 
-    /// <summary>The names in the member 'output'.</summary>
+    /// <summary>The field name cache for the object in the field <c>output</c>.</summary>
     public FieldNameCache OutputNames { get; }
 
-    /// <summary>Set where an id path leads into nested objects: then ids are found in a second pass.</summary>
+    /// <summary>The locator that finds ids in a second pass; null unless an id path leads into nested objects.</summary>
     public FieldLocator? NestedStations { get; }
     public IReadOnlyList<string> StationPaths { get; }
 
-    /// <summary>What is wrong with an item that nothing names a station of.</summary>
+    /// <summary>The rejection for an item without a station id.</summary>
     public Rejection NoId { get; }
 
-    /// <summary>The same where a member for it is there, and null.</summary>
+    /// <summary>The rejection for an item whose id field is present but null.</summary>
     public Rejection NullId { get; }
 
     public TopicConfiguration Topic => topic;
 
-    /// <summary>Finds the member by whose time the items of a part are ordered.</summary>
+    /// <summary>The locator of the time field by which the items of a station event are sorted.</summary>
     public FieldLocator? Order { get; }
 
-    /// <summary>The envelope in words, for rejections.</summary>
+    /// <summary>A description of the envelope, for rejection messages.</summary>
     public string Expected { get; }
 
     private ValueSchema RecordSchema()

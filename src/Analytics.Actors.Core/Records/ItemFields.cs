@@ -11,16 +11,16 @@ internal ref struct ItemFields(ReadOnlySpan<byte> json)
     private readonly ReadOnlySpan<byte> json = json;
     private int at = JsonScanner.SkipSpace(json, 0);
 
-    /// <summary>With its quotes.</summary>
+    /// <summary>The name of the current field, including its quotes.</summary>
     public ReadOnlySpan<byte> Name { get; private set; }
     public ReadOnlySpan<byte> Value { get; private set; }
 
-    /// <summary>Null says nothing.</summary>
+    /// <summary>True if the value of the current field is not null.</summary>
     public readonly bool HasValue => !JsonText.IsNull(Value);
 
     public bool MoveNext()
     {
-        // Behind a value is a comma or the end, in front of the first one the object's beginning.
+        // A comma or the closing brace follows each value. The opening brace precedes the first field.
         at = JsonScanner.SkipSpace(json, at);
         if (JsonScanner.At(json, at) is not ((byte)',' or (byte)'{')) return false;
         var start = JsonScanner.SkipSpace(json, at + 1);

@@ -9,10 +9,10 @@ namespace Analytics.Actors.Core.Records;
 /// </summary>
 internal sealed class RecordChunk
 {
-    /// <summary>Larger ones are not pooled: a pool that kept them would hold the size of the rarest records for ever.</summary>
+    /// <summary>The size limit for pooling. A pool that kept larger buffers would permanently hold memory for rare, large records.</summary>
     public const int PooledBytesMax = BufferPool.LengthMax;
 
-    // For tests: whoever still reads what was given back reads this.
+    // Tests overwrite released buffers with this byte to detect use after release.
     private const byte Released = 0xDD;
     private static readonly bool IsOverwriting = AppContext.TryGetSwitch("Analytics.Actors.OverwriteReleasedRecords", out var isOn) && isOn;
 
@@ -26,17 +26,17 @@ internal sealed class RecordChunk
         held = records;
     }
 
-    /// <summary>A chunk for so many records, at least one, with room for so many bytes together.</summary>
+    /// <summary>Rents a chunk for the given number of records, at least one, with the given total capacity in bytes.</summary>
     public static RecordChunk Rent(int bytes, int records)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(records);
         return new RecordChunk(BufferPool.Shared.Rent(bytes), records);
     }
 
-    /// <summary>Records that were not given back yet.</summary>
+    /// <summary>The number of records that have not been released.</summary>
     public int Held => held;
 
-    /// <summary>Copies bytes into the chunk. They are valid until their record is given back.</summary>
+    /// <summary>Copies bytes into the chunk. They are valid until their record is released.</summary>
     public ReadOnlyMemory<byte> Add(ReadOnlySpan<byte> bytes)
     {
         bytes.CopyTo(buffer.AsSpan(used));
@@ -45,7 +45,7 @@ internal sealed class RecordChunk
         return added;
     }
 
-    /// <summary>Gives records back: nobody reads their bytes any more. Giving back more than there are is an error.</summary>
+    /// <summary>Releases records whose bytes will not be read again. Throws if the chunk holds fewer records.</summary>
     public void Release(int records = 1)
     {
         if (records <= 0 || records > held) throw new InvalidOperationException($"Cannot release {records} records from a chunk that holds {held}.");

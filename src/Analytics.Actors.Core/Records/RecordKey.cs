@@ -12,7 +12,7 @@ internal static class RecordKey
     // A plain null in a conditional would be converted to an empty id.
     private static ReadOnlyMemory<byte>? None => null;
 
-    /// <returns>Null where the key names none.</returns>
+    /// <returns>The station id, or null if the key contains none.</returns>
     public static ReadOnlyMemory<byte>? Station(TopicConfiguration topic, ReadOnlyMemory<byte> key) =>
         ReadRawId(topic, key) is { } id ? StationIds.InCase(id, topic.IdCase) : None;
 
@@ -36,10 +36,10 @@ internal static class RecordKey
     }
 
     /// <summary>
-    /// Finds the station of an item that names none. Where the topic is not keyed by station, its key may be anything: it is taken for one, unless
-    /// the item says what else it is.
+    /// Finds the station of an item that has no station id. If the topic is not keyed by station, the key may be anything. It is then used as the station
+    /// id unless it equals the value of a field in the item.
     /// </summary>
-    /// <returns>Null, or why the record has none.</returns>
+    /// <returns>Null on success; otherwise the reason why the record has no station.</returns>
     public static Rejection? FindStation(EnvelopePlan plan, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> item, out ReadOnlyMemory<byte> station)
     {
         station = default;

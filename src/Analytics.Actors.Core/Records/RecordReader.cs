@@ -18,10 +18,10 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     // The station that the record names outside its list. Empty if unknown.
     private ReadOnlyMemory<byte> envelopeStation;
 
-    // What comes before the key may still follow.
+    // True while a station id that takes precedence over the key may still follow in the record.
     private bool isKeyLater;
 
-    /// <summary>False where the record is not JSON in UTF-8, or has texts or levels that nobody can use.</summary>
+    /// <summary>Returns false if the record is not UTF-8 JSON, contains an invalid string or is nested too deeply.</summary>
     public bool TrySplit()
     {
         into.Clear(plan.IsGlobal);
@@ -96,7 +96,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         }
         else if (best == memberRank || plan.IsGlobal)
         {
-            // The station may stand behind the list, or in an object beside it, or in the key alone.
+            // The station id may follow the list, be in a sibling object, or be only in the key.
             isKeyLater = false;
             if (envelopeStation.IsEmpty && !isOther && LacksStation() && (FindStation(ids, whole, out envelopeStation) is null || !key.IsEmpty))
                 Items(listStart, level: 2);
@@ -104,7 +104,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         }
         else
         {
-            // The record itself is the item, or holds just one.
+            // The record is the item, or it holds a single item.
             if (memberRank != EnvelopePlan.NoRank) into.Clear();
             isKeyLater = false;
             var item = best == plan.ObjectRank ? whole : output;
@@ -124,7 +124,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         (repeat is null ? null : RepeatedFields.FindConflict(record, isItem || plan.IsGlobal ? plan.ReadsField : plan.ReadsEnvelopeField))
         ?? (output.IsPresent ? RepeatedFields.FindConflict(output.Of(record), plan.ReadsField) : null);
 
-    /// <summary>Gathers the items of a list; the place behind it, or -1.</summary>
+    /// <summary>Collects the items of a list. Returns the position after the list, or -1.</summary>
     [SkipLocalsInit]
     private int Items(int at, int level)
     {
@@ -162,8 +162,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         }
     }
 
-    /// <summary>Goes through an object and notes where its ids are; the place behind it, or -1.</summary>
-    /// <param name="isOther">It may have a member that is asked for in another spelling.</param>
+    /// <summary>Scans an object and records the positions of its ids. Returns the position after the object, or -1.</summary>
+    /// <param name="isOther">True if the object may have a wanted field in another spelling.</param>
     private readonly int Object(int at, FieldNameCache names, scoped Span<JsonSlice> ids, int level, out string? repeat, out bool isOther)
     {
         (repeat, isOther) = (null, false);
@@ -182,12 +182,12 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         return walk.At;
     }
 
-    /// <summary>Adds an item to its station.</summary>
-    /// <param name="ids">Where the plain id members are, in the order of the paths.</param>
+    /// <summary>Adds an item to the event of its station.</summary>
+    /// <param name="ids">The positions of the top-level id fields, in the order of the paths.</param>
     /// <param name="owner">The object that holds the ids.</param>
-    /// <param name="isOther">It may have one of them in another spelling, which goes before what is around the item.</param>
-    /// <param name="hasRepeats">It has a repeated field, which is not ambiguous.</param>
-    /// <returns>Null, or why the item has no station.</returns>
+    /// <param name="isOther">True if the item may have an id field in another spelling, which takes precedence over the envelope and the key.</param>
+    /// <param name="hasRepeats">True if the item has a repeated field that is not ambiguous.</param>
+    /// <returns>Null on success; otherwise the reason why the item has no station.</returns>
     private readonly Rejection? Add(int index, scoped ReadOnlySpan<JsonSlice> ids, JsonSlice owner, JsonSlice item, bool isOther, bool hasRepeats)
     {
         if (FindStation(ids, owner, out var station) is { } reason)
@@ -250,7 +250,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
 
     private readonly bool IsUnnamed(in Rejection reason) => reason == plan.NoId || reason == plan.NullId;
 
-    /// <summary>Global data concerns every station: such a record stays whole.</summary>
+    /// <summary>Completes the split. A global record applies to every station, so it stays whole.</summary>
     private readonly void Finish(bool hasRepeats = false)
     {
         if (plan.IsGlobal) into.Add(0, default, hasRepeats ? RepeatedFields.Collapse(record) : record);

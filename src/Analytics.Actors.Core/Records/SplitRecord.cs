@@ -23,7 +23,7 @@ internal readonly record struct Rejection(string Code, string Detail)
 /// <param name="IsScattered">True if the items' indexes in the record are not consecutive from <paramref name="Index"/>.</param>
 internal readonly record struct SplitEvent(ReadOnlyMemory<byte> Station, int Index, int Ordinal, int FirstItem, int ItemCount, bool IsScattered)
 {
-    /// <summary>The station's id as text.</summary>
+    /// <summary>The station id as a string.</summary>
     public string StationText => Encoding.UTF8.GetString(Station.Span);
 }
 
@@ -31,7 +31,7 @@ internal readonly record struct SplitEvent(ReadOnlyMemory<byte> Station, int Ind
 /// <param name="Form">What the bytes represent.</param>
 internal sealed record RejectedItem(int Index, Rejection Reason, ReadOnlyMemory<byte> Bytes, RejectedForm Form = RejectedForm.Item)
 {
-    /// <summary>Whose it is; empty where that is not known.</summary>
+    /// <summary>The station id of the item, or empty if it is unknown.</summary>
     public ReadOnlyMemory<byte> Station { get; init; }
 }
 
@@ -41,7 +41,7 @@ internal sealed record RejectedItem(int Index, Rejection Reason, ReadOnlyMemory<
 /// </summary>
 internal sealed class SplitRecord
 {
-    // A record of very many items must not keep its lists in memory for good.
+    // The maximum list capacity that is kept for reuse, so that one very large record does not hold memory permanently.
     private const int KeptMax = 16 * 1024;
 
     // For each item: its station event, and its index in the record.
@@ -50,27 +50,27 @@ internal sealed class SplitRecord
     private Dictionary<ReadOnlyMemory<byte>, int>? byStation;
     private bool isMixed;
 
-    /// <summary>The record concerns every station: it stays whole, as the one item of one part.</summary>
+    /// <summary>True if the record applies to every station. It then stays whole, as the only item of a single event.</summary>
     public bool IsGlobal { get; private set; }
 
-    /// <summary>The record says that what it is about is no more: its parts name stations, if it names any, and have no items.</summary>
+    /// <summary>True if the record is a deletion. Its events, if it has any, name stations and have no items.</summary>
     public bool IsRemoval { get; private set; }
     public List<SplitEvent> Events { get; } = [];
 
     /// <summary>The station that only the record key names, in a topic that is not keyed by station. Otherwise empty.</summary>
     public ReadOnlyMemory<byte> KeyStation { get; set; }
 
-    /// <summary>The items of all parts, each one JSON value: those of a part stand together, in their order.</summary>
+    /// <summary>The items of all events, each one JSON value. The items of an event are contiguous and sorted.</summary>
     public List<ReadOnlyMemory<byte>> Items { get; } = [];
     public List<RejectedItem> Rejected { get; } = [];
 
     public ReadOnlySpan<ReadOnlyMemory<byte>> ItemsOf(in SplitEvent part) => CollectionsMarshal.AsSpan(Items).Slice(part.FirstItem, part.ItemCount);
 
-    /// <summary>Each item's index in the record, where they do not simply count on from the part's; else empty.</summary>
+    /// <summary>Returns the index in the record of each item of the event, or an empty span if the indexes are consecutive.</summary>
     public ReadOnlySpan<int> ItemIndexesOf(in SplitEvent part) =>
         part.IsScattered ? CollectionsMarshal.AsSpan(itemIndexes).Slice(part.FirstItem, part.ItemCount) : [];
 
-    /// <summary>Forgets the record; the object can take the next.</summary>
+    /// <summary>Resets the instance for the next record.</summary>
     public void Clear(bool isGlobal = false)
     {
         IsGlobal = isGlobal;
@@ -96,9 +96,9 @@ internal sealed class SplitRecord
         foreach (ref var part in CollectionsMarshal.AsSpan(Events)) part = part with { FirstItem = 0, ItemCount = 0, IsScattered = false };
     }
 
-    /// <summary>Adds an item to the part of its station, which its first item begins.</summary>
-    /// <param name="index">The item's place in the record; higher than those before.</param>
-    /// <param name="station">The id as UTF-8; empty in a global record.</param>
+    /// <summary>Adds an item to the event of its station. The first item of a station creates the event.</summary>
+    /// <param name="index">The item's index in the record. It must be higher than all earlier indexes.</param>
+    /// <param name="station">The station id in UTF-8. Empty for a global record.</param>
     public void Add(int index, ReadOnlyMemory<byte> station, ReadOnlyMemory<byte> item)
     {
         var at = Find(station);
@@ -120,8 +120,8 @@ internal sealed class SplitRecord
         itemIndexes.Add(index);
     }
 
-    /// <summary>To be called after the last item: puts together the items of each part.</summary>
-    /// <param name="order">Finds the member by whose time the items of a part are ordered; null where they stay as they came.</param>
+    /// <summary>Groups the items of each event. Call this method after adding the last item.</summary>
+    /// <param name="order">Locates the time field by which the items of an event are sorted. Null keeps the order of the record.</param>
     internal void Finish(FieldLocator? order)
     {
         if (isMixed) GroupItems();
@@ -136,7 +136,7 @@ internal sealed class SplitRecord
         if (list.Capacity > KeptMax) list.Capacity = 0;
     }
 
-    /// <summary>Most records name one station, or one station after another: only what does not is looked up.</summary>
+    /// <summary>Finds the event of a station. Most records group their items by station, so the last event is checked before the dictionary.</summary>
     private int Find(ReadOnlyMemory<byte> station)
     {
         if (Events.Count == 0) return -1;
@@ -205,7 +205,7 @@ internal sealed class SplitRecord
         sortedIndexes.CopyTo(CollectionsMarshal.AsSpan(itemIndexes)[first..]);
     }
 
-    // Only the order among items of one record matters here, so any zone does for times without one.
+    // Only the relative order within one record matters, so any time zone works for times without an offset.
     private static long TimeOf(FieldLocator order, ReadOnlySpan<byte> item) =>
         order.First(item) is { IsPresent: true } found && EventTime.TryRead(found.Of(item), LocalClock.Utc, out var timeMs) ? timeMs : long.MinValue;
 

@@ -22,18 +22,18 @@ internal static class StationIds
 
     private const string ZeroProblem = "0 represents a missing id";
 
-    // An escape spells up to three bytes with six, so the longest spelling of 256 bytes is 6 x 256 with its quotes.
+    // An escape sequence takes at most six bytes per decoded byte. The quotes add two bytes.
     private const int SpellingMax = 6 * BytesMax + 2;
 
-    // So many a floating-point number holds whatever they are.
+    // A double represents every integer with this many digits exactly.
     private const int DigitsOfDouble = 15;
 
-    // Printable ASCII without the backslash: such a text is what it spells.
+    // Printable ASCII except the backslash. A string of these bytes needs no decoding.
     private static readonly SearchValues<byte> PlainLetters =
         SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(letter => (byte)letter).Where(letter => letter != '\\')]);
 
-    /// <summary>Reads the id written as <paramref name="json"/>: a slice of it, unless it is written with escapes.</summary>
-    /// <returns>Null, or what is wrong with it.</returns>
+    /// <summary>Reads the id from a JSON value. The id is a slice of <paramref name="json"/> unless it contains escapes.</summary>
+    /// <returns>Null if the id is valid; otherwise a description of the problem.</returns>
     public static string? Read(ReadOnlySpan<byte> json, JsonTokenType kind, out ReadOnlySpan<byte> id)
     {
         if (kind == JsonTokenType.String)
@@ -62,8 +62,8 @@ internal static class StationIds
         return allowsZero ? null : $"{problem} {ZeroAdvice}";
     }
 
-    /// <summary>Reads an id that is a text of its own, such as a record's key.</summary>
-    /// <returns>Null, or what is wrong with it.</returns>
+    /// <summary>Reads an id from plain text, such as a record key.</summary>
+    /// <returns>Null if the id is valid; otherwise a description of the problem.</returns>
     public static string? ReadText(ReadOnlySpan<byte> text, out ReadOnlySpan<byte> id, bool allowsZero = false)
     {
         id = LenientText.Trim(text);
@@ -91,7 +91,9 @@ internal static class StationIds
     public static bool IsInCase(ReadOnlySpan<byte> id, IdCase idCase) => idCase == IdCase.Sensitive
         || (Ascii.IsValid(id) && !(idCase == IdCase.Upper ? id.ContainsAnyInRange((byte)'a', (byte)'z') : id.ContainsAnyInRange((byte)'A', (byte)'Z')));
 
-    /// <summary>A text that programs for tables make of an integer: it may be that number, or really be an id of its own.</summary>
+    /// <summary>
+    /// Returns true if the id looks like an integer exported by a spreadsheet, such as "1001.0". It may mean that integer or be a distinct id.
+    /// </summary>
     public static bool MayBeNumber(string id) =>
         id.EndsWith(".0", StringComparison.Ordinal) && !id.AsSpan(0, id.Length - 2).ContainsAnyExceptInRange('0', '9');
 
@@ -120,7 +122,7 @@ internal static class StationIds
         if (number.IndexOf((byte)'.') is var point and >= 0)
         {
             if (number[(point + 1)..].ContainsAnyExcept((byte)'0')) return "it is not an integer";
-            // Programs for tables make floating-point numbers of integers, and of long ones others.
+            // Spreadsheets convert integers to floating-point numbers, which changes the digits of long ones.
             id = number[..point];
             if (id.TrimStart((byte)'-').Length > DigitsOfDouble) return "a floating-point number of this length has lost digits. Send the id as a string";
         }

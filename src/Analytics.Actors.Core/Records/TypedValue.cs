@@ -14,7 +14,7 @@ internal static class TypedValue
             "string", "int", "long", "float", "double", "boolean", "S", "N", "BOOL"],
         Utf8Names.Comparer).GetAlternateLookup<ReadOnlySpan<byte>>();
 
-    /// <summary>The value inside; what is no such object stays as it is.</summary>
+    /// <summary>Returns the wrapped value, or the input unchanged if it is not a typed wrapper.</summary>
     public static ReadOnlySpan<byte> Of(ReadOnlySpan<byte> json)
     {
         if (json.IsEmpty || json[0] != '{') return json;
@@ -26,7 +26,7 @@ internal static class TypedValue
         var close = JsonScanner.SkipValue(json, start, 1);
         if (JsonScanner.At(json, colon) != ':' || close < 0 || JsonScanner.SkipSpace(json, close) != json.Length - 1) return json;
         var value = Of(json[start..close]);
-        // Exact numbers are written as text.
+        // These formats write exact numbers as strings.
         var isNumber = value[0] == '"' && json[name + 1] is (byte)'$' or (byte)'N' && JsonScanner.SkipValue(value[..^1], 1, 0) == value.Length - 1;
         return isNumber && !json[name..].StartsWith("\"$oid"u8) ? value[1..^1] : value;
     }

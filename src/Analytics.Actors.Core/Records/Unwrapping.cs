@@ -12,7 +12,7 @@ namespace Analytics.Actors.Core.Records;
 /// </summary>
 internal static class Unwrapping
 {
-    // Nobody has more; a bound for what is looked for in a value that nobody can use.
+    // More layers than any real value has. The limit bounds the diagnosis of an unusable value.
     private const int LayersMax = 4;
 
     private const int PrefixLength = 5, GuidPrefixLength = 17;
@@ -29,7 +29,7 @@ internal static class Unwrapping
     /// <param name="Reason">Why the value cannot be unwrapped, or null on success.</param>
     public readonly record struct Content(ReadOnlyMemory<byte> Value, bool Removes = false, Rejection? Reason = null);
 
-    /// <param name="bytesMax">A value that becomes larger than this is refused: a small record must not fill the memory.</param>
+    /// <param name="bytesMax">The size limit of the decompressed value, so that a small record cannot exhaust the memory.</param>
     public static Content Unwrap(IReadOnlyList<Wrapping> layers, ReadOnlyMemory<byte> value, int bytesMax)
     {
         var content = new Content(value);
@@ -43,7 +43,7 @@ internal static class Unwrapping
         return content;
     }
 
-    /// <summary>What a value looks like that cannot be used as it is, with what to do about it; null where it looks like nothing known.</summary>
+    /// <summary>Identifies the format of an unusable value and returns a rejection with advice. Returns null if the format is unknown.</summary>
     public static Rejection? Explain(TopicConfiguration topic, ReadOnlyMemory<byte> value, int bytesMax)
     {
         var layers = topic.Unwrap.ToList();
@@ -62,7 +62,7 @@ internal static class Unwrapping
             $"The value is {Describe(layers[topic.Unwrap.Count])}. Add \"unwrap\": {Wrappings.Write(layers)} to topic {topic.Name} in the pipeline file.");
     }
 
-    /// <summary>What is around a value; null: nothing known.</summary>
+    /// <summary>Returns the outermost layer of a value, or null if it has no known layer.</summary>
     public static Wrapping? Find(ReadOnlyMemory<byte> value)
     {
         foreach (var layer in (Wrapping[])[.. Compression.All, Wrapping.JsonSchema, Wrapping.Connect, Wrapping.Debezium, Wrapping.CloudEvents])
@@ -96,14 +96,14 @@ internal static class Unwrapping
         _ => Decompress(layer, value, bytesMax),
     };
 
-    /// <summary>The payload beside a schema; a value without them stays as it is.</summary>
+    /// <summary>Returns the payload of a Kafka Connect envelope, or the value unchanged if it lacks a schema or a payload.</summary>
     public static ReadOnlyMemory<byte> ValueOfConnect(ReadOnlyMemory<byte> value)
     {
         Span<JsonSlice> found = stackalloc JsonSlice[2];
         return Connect.TryLocate(value.Span, found) && found[0].IsPresent && found[1].IsPresent ? found[1].Of(value) : value;
     }
 
-    // Created, read, updated: the row as it is now. Deleted: the row that was. Anything else is about no row.
+    // Create, read and update events yield the new row. A delete event yields the old row. Other events have no row.
     private static Content ValueOfDebezium(ReadOnlyMemory<byte> value)
     {
         Span<JsonSlice> found = stackalloc JsonSlice[3];
@@ -154,7 +154,7 @@ internal static class Unwrapping
             : null;
     }
 
-    // {stationId=S1, ...}, also behind the name of a class.
+    // Matches {stationId=S1, ...}, optionally after a class name.
     private static bool IsJavaText(ReadOnlySpan<byte> value)
     {
         var brace = value.IndexOf((byte)'{');

@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Records.Timestamps;
 namespace Analytics.Actors.Core.Routing;
 
 /// <summary>One change that applying another pipeline configuration would make.</summary>
-/// <param name="What">The topic or module, or "pipeline".</param>
+/// <param name="What">The affected topic or module, or "pipeline".</param>
 /// <param name="Change">The keys and values that change, as written in the pipeline file.</param>
 /// <param name="Effect">The effect on windows, calls, batches, routing and consumption.</param>
 internal sealed record PlannedChange(string What, string Change, string Effect);
@@ -163,7 +163,7 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             changes.Add(new(what, written.Of("output"), "new results are written to the new topic. Results in the outbox still go to the previous topic"));
         if (before.Code != after.Code || before.Python != after.Python)
             changes.Add(new(what, written.Of("code", "python"), "subsequent calls use the new code or interpreter"));
-        // Their values may be nobody else's business.
+        // The values of settings may be secret, so they are not shown.
         if (before.Settings != after.Settings) changes.Add(new(what, "settings", "subsequent calls use the new settings"));
         if (!HasSameCallOptions(before, after))
             changes.Add(new(what, written.Except("enabled", "topics", "batch", "output", "code", "python", "settings", "vectorized", "arrays", "history"),
@@ -199,7 +199,7 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             HistoryMs = after.HistoryMs, Arrays = after.Arrays, SharesSettings = after.SharesSettings,
         };
 
-        // Records compare lists as objects.
+        // Record equality compares lists by reference.
         static IReadOnlyList<string>? Known(IReadOnlyList<string>? one, IReadOnlyList<string>? other) =>
             one is not null && other is not null && one.SequenceEqual(other) ? other : one;
     }
@@ -218,7 +218,7 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         topic.Grid is { } grid ? $"{grid.Keys} {grid.KeysName} {grid.TimesName} {string.Join(",", grid.KeyedSeries)} {string.Join(",", grid.RowSeries)}" : "",
         topic.Aligned is { } aligned ? $"{aligned.Keys} {aligned.KeysName} {aligned.TimesName} {string.Join(",", aligned.Series)}" : "");
 
-    // The windows that TopicWindows makes.
+    // Mirrors the window types that TopicWindows creates.
     private static ShapeKind KindOf(TopicConfiguration topic) =>
         topic.Shape is ShapeKind.Devices or ShapeKind.Orders or ShapeKind.Grid ? topic.Shape : ShapeKind.Fields;
 

@@ -13,8 +13,8 @@ internal static class EventWindow
     private static readonly long CalendarFromMs = DateTimeOffset.MinValue.ToUnixTimeMilliseconds();
 
     /// <summary>
-    /// The batch's id: <c>topic:start</c>, the start in ISO 8601, UTC, with milliseconds only where it has some; a number that no
-    /// calendar has stands as it is.
+    /// Returns the batch id <c>topic:start</c>. The start is in ISO 8601 and UTC, with milliseconds only if they are not zero. A start outside the calendar
+    /// range is written as a number.
     /// </summary>
     public static string BatchId(string topic, long startMs)
     {
@@ -25,8 +25,8 @@ internal static class EventWindow
     }
 
     /// <summary>
-    /// The shard that holds all windows of a topic for a module. The key does not name a window: which one closes follows
-    /// from the event time of all of them.
+    /// Returns the shard that owns all windows of a topic for a module. The key omits the window, because the event time of all windows determines which
+    /// window closes.
     /// </summary>
     public static int ShardOf(string topic, string module, int shards) => Murmur2.Partition($"{topic}:{module}", shards);
 }

@@ -32,7 +32,7 @@ internal sealed class TopicBatches
         time = topic?.TimeField is null ? null : new FieldLocator([topic.TimeField]);
     }
 
-    /// <summary>The modules for which records of a topic are gathered: those of its wave.</summary>
+    /// <summary>Returns the modules in the topic's execution plan that batch its records.</summary>
     public static IEnumerable<ModuleConfiguration> ModulesOf(TopicConfiguration topic, PipelineConfiguration pipeline) =>
         topic is { Scope: TopicScope.Station, BatchesByRecord: true }
         ? pipeline.Plans.Of(topic.Name).Steps.Select(member => member.Module).Where(module => module.Batch.Kind != BatchKind.None)
@@ -75,7 +75,7 @@ internal sealed class TopicBatches
             return timeMs != RecordTimestamp.None;
         }
 
-        /// <summary>Notes the station of the part that may be added, and names the windows into which it falls.</summary>
+        /// <summary>Adds the station of an event that passed <see cref="CanAdd"/>, and returns the event's window batches.</summary>
         public RoutedEvents.RowRange Add(in SplitEvent part)
         {
             var station = part.StationText;
@@ -145,8 +145,8 @@ internal sealed class TopicBatches
             return manifest;
         }
 
-        // The newest time of the part's items, else the record's. One in the future counts as the record's: it would close
-        // the windows of all others. Times before 1970 count as 1970.
+        // Returns the newest time of the event's items, or else the record's timestamp. A time after the record's timestamp is capped, because it would
+        // close the windows of all other stations. Times before 1970 count as 1970.
         private long TimeOf(ReadOnlySpan<ReadOnlyMemory<byte>> items)
         {
             long? newest = null;

@@ -16,7 +16,7 @@ internal static class RoutingRules
         foreach (var topic in pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values).OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             var envelope = string.Join(" or ", topic.Envelope.Select(form => form.Member is null ? form.Kind.ToString() : $"{form.Kind} {form.Member}"));
-            // Where nothing is unwrapped the text is that of earlier releases, whose stores have pinned it.
+            // Without unwrapping, the text must match the text that earlier releases pinned in their stores.
             var unwrap = topic.Unwrap.Count == 0 ? "" : $"; unwrap {string.Join(", ", topic.Unwrap.Select(Wrappings.NameOf))}";
             var idCase = topic.IdCase == IdCase.Sensitive ? "" : $"; ids {topic.IdCase}";
             var zeroId = topic.AllowsZeroId ? "; id 0 allowed" : "";
@@ -35,7 +35,7 @@ internal static class RoutingRules
             rules.Add(new($"module {module.Name}", $"batch {module.Batch.Kind} {module.Batch.LengthMs} ms; output {module.OutputTopic}"));
         }
 
-        // Which window a part falls into follows from how its time is read.
+        // The time field and the time zone determine the event-time window of a station event.
         foreach (var topic in pipeline.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
             if (!pipeline.Modules.Values.Any(module => module.Batch.Kind == BatchKind.Window && module.Topics.Contains(topic.Name))) continue;
@@ -45,7 +45,7 @@ internal static class RoutingRules
         return rules;
     }
 
-    /// <summary>The one rule that is no part of the pipeline: it stays pinned.</summary>
+    /// <summary>Returns the only rule that does not come from the pipeline. This rule stays pinned.</summary>
     public static RoutingRule SizeLimit(int maxRecordBytes) =>
         new("maxRecordBytes", maxRecordBytes.ToString(System.Globalization.CultureInfo.InvariantCulture));
 
@@ -55,14 +55,14 @@ internal static class RoutingRules
         + "Use a different topic name, or start with a new consumer group and a new database";
 
     /// <summary>
-    /// Who reads each source topic. It stays pinned too, also where a topic was away for a while: one that all shards read
-    /// has other marks than one that each reads a part of, so that records would be lost or doubled.
+    /// Returns the rules that define which shards read each source topic. They stay pinned even after a topic is removed. Keyed and unkeyed topics use
+    /// different deduplication offsets, so a change would lose or duplicate records.
     /// </summary>
     public static IEnumerable<RoutingRule> Readers(PipelineConfiguration pipeline) => pipeline.KafkaTopics
         .OrderBy(topic => topic.Name, StringComparer.Ordinal)
         .Select(topic => new RoutingRule(Reading + topic.Name, topic.Keyed ? ByShards : ByAll));
 
-    // Stores have pinned these words, and those of topics that all shards read.
+    // Existing stores have pinned these exact strings. Do not change them.
     private const string Reading = "reading ", ByShards = "by shards (keyed by station)", ByAll = "by routers (not keyed)";
 
     /// <summary>Returns the keyed topics among the pinned <see cref="Readers"/> rules of all past configurations.</summary>
@@ -70,8 +70,8 @@ internal static class RoutingRules
         pinned.Where(rule => rule.Name.StartsWith(Reading, StringComparison.Ordinal) && rule.Rule == ByShards).Select(rule => rule.Name[Reading.Length..]);
 
     /// <summary>
-    /// What another pipeline routes otherwise: rules that are new have an empty stored text, those that are gone an empty given
-    /// one. Besides the rules above: which fields each topic reads, and for which modules, in which order, its records are gathered.
+    /// Returns the routing rules that differ between two pipelines. An added rule has an empty stored text, and a removed rule has an empty given text. The
+    /// comparison also covers the fields that each topic reads, and the ordered list of modules that batch its records.
     /// </summary>
     public static IReadOnlyList<ChangedRule> Changes(PipelineConfiguration from, PipelineConfiguration to)
     {
@@ -90,7 +90,7 @@ internal static class RoutingRules
         .Select(topic =>
             new RoutingRule($"batches of {topic.Name}", string.Join(", ", TopicBatches.ModulesOf(topic, pipeline).Select(module => module.Name)))));
 
-    /// <summary>What to tell a user whose configuration changes rules that the store has pinned.</summary>
+    /// <summary>Returns the error message for a configuration that changes pinned rules.</summary>
     public static string Explain(IReadOnlyList<ChangedRule> changed) =>
         "The routing rules of this consumer group cannot change, because records could be lost or duplicated: "
         + string.Join("; ", changed.Select(rule => $"{rule.Name} is \"{rule.Stored}\" in the store and \"{rule.Given}\" in the configuration"))

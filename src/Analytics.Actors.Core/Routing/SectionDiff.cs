@@ -14,17 +14,17 @@ internal sealed class SectionDiff(JsonElement before, JsonElement after)
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>A whole file; empty where there is none.</summary>
+    /// <summary>Parses a pipeline file. An empty text yields an empty object.</summary>
     public static JsonElement Parse(string text)
     {
         using var document = JsonDocument.Parse(text.Length == 0 ? "{}" : text.TrimStart('\uFEFF'), Lenient);
         return document.RootElement.Clone();
     }
 
-    /// <summary>The section of a topic or module.</summary>
+    /// <summary>Returns the section of a topic or module.</summary>
     public static JsonElement Section(JsonElement file, string section, string name) => Field(Field(file, section), name);
 
-    /// <summary>Each of the keys that changes, with its old and its new value; where only what it builds on has changed, the keys alone.</summary>
+    /// <summary>Lists each changed key with its old and new value. If only an inherited setting changed, lists just the keys.</summary>
     public string Of(params IReadOnlyList<string> keys) =>
         string.Join(", ", keys.SelectMany(key => Changed(key, Field(before, key), Field(after, key))).DefaultIfEmpty(string.Join(", ", keys)));
 

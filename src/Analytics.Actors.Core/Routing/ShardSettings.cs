@@ -7,22 +7,22 @@ namespace Analytics.Actors.Core.Routing;
 /// <summary>The immutable settings that all shards of a node share.</summary>
 internal sealed record ShardSettings
 {
-    // What Kafka's format adds to a record that is alone in its batch, with the names of our headers and an origin.
+    // The bytes that Kafka adds to a record that is alone in its batch, including the names of our headers and an origin.
     private const int BatchOverheadBytes = 512;
 
     public required PipelineConfiguration Pipeline { get; init; }
 
-    /// <summary>The version of the configuration that <see cref="Pipeline"/> is; 0 where there are no versions (a trace, tests).</summary>
+    /// <summary>The configuration version of <see cref="Pipeline"/>, or 0 if versions are not used, as in a trace or in tests.</summary>
     public long ConfigurationVersion { get; init; }
 
-    /// <summary>The Kafka group, first part of the internal topics' names.</summary>
+    /// <summary>The Kafka consumer group, which is also the prefix of the internal topic names.</summary>
     public required string Group { get; init; }
     public required int ShardCount { get; init; }
 
-    /// <summary>Random id of the store, part of every origin.</summary>
+    /// <summary>The random id of the store. Every origin includes it.</summary>
     public required string StoreId { get; init; }
 
-    /// <summary>The ids that the store had before it was renewed.</summary>
+    /// <summary>The previous ids of the store.</summary>
     public EarlierStores EarlierStores { get; init; } = EarlierStores.None;
 
     /// <summary>The memory that transforms share with other threads, or null if only one thread routes records.</summary>
@@ -31,10 +31,10 @@ internal sealed record ShardSettings
     /// <summary>The records that an operator has excluded.</summary>
     public SkippedRecords Skipped { get; init; } = SkippedRecords.None;
 
-    /// <summary>Partition counts of the topics that shards write to; a topic that is not named has one.</summary>
+    /// <summary>The partition counts of the topics that shards write to. A topic that is not listed has one partition.</summary>
     public IReadOnlyDictionary<string, int> PartitionCounts { get; init; } = new Dictionary<string, int>();
 
-    /// <summary>What one shard tells another at a time stays below this; a single larger part travels alone.</summary>
+    /// <summary>The size limit of a message between shards. A larger station event is sent in its own message.</summary>
     public int EnvelopeBytesMax { get; init; } = 64 * 1024;
 
     /// <summary>The largest record that shards accept. The store pins it, because all shards must decide alike.</summary>
@@ -44,21 +44,21 @@ internal sealed record ShardSettings
     public int OutputBytesMax { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// How far a time may be ahead of the clock, ms, where its topic does not say: one beyond it cannot be right. Kafka's own default for what a
-    /// broker takes.
+    /// How far a timestamp may be ahead of the clock, in milliseconds, unless its topic sets a limit. A later timestamp is implausible. The default equals
+    /// the default limit of Kafka brokers.
     /// </summary>
     public long TimestampAheadMaxMs { get; init; } = 3_600_000;
 
-    /// <summary>The largest record of topics that take less, as far as it is known.</summary>
+    /// <summary>The known record size limits of topics that have a lower limit.</summary>
     public IReadOnlyDictionary<string, int> TopicBytesMax { get; init; } = new Dictionary<string, int>();
 
-    /// <summary>Calls that a shard may have begun and not finished before it stops reading.</summary>
+    /// <summary>The number of pending calls at which a shard applies backpressure.</summary>
     public int CallsMax { get; init; } = 10_000;
 
     /// <summary>For this many checkpoints after a crash, each call attempt is persisted before it starts. At least 1.</summary>
     public int WriteAheadCheckpoints { get; init; } = 500;
 
-    /// <summary>Outbox bytes of a shard at which it stops reading.</summary>
+    /// <summary>The outbox size in bytes at which a shard applies backpressure.</summary>
     public long OutboxBytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>How long the store retains dead letters, in milliseconds.</summary>
@@ -68,24 +68,26 @@ internal sealed record ShardSettings
     public int DeadLettersMax { get; init; } = 10_000;
 
     /// <summary>
-    /// Stations that a shard keeps for late answers, over all batches that ended. Beyond it the oldest of them are no
-    /// longer kept, however long their module's retention; the newest one always is.
+    /// The maximum number of stations that a shard retains for late outcomes, across all closed batches. Above this limit, the oldest batches are dropped
+    /// regardless of their module's retention. The newest batch is always retained.
     /// </summary>
     public int RetainedStationsMax { get; init; } = 100_000;
 
-    /// <summary>A batch up to so many bytes is written whole whenever it changes; of a larger one only what changed.</summary>
+    /// <summary>A batch up to this size in bytes is rewritten completely on every change. A larger batch is written incrementally.</summary>
     public int WholeBatchBytesMax { get; init; } = 4096;
 
-    /// <summary>Stations that a shard keeps in memory; those used longest ago are passivated. Those that owe a call stay all the same.</summary>
+    /// <summary>
+    /// The maximum number of stations that a shard keeps in memory. The least recently used stations are passivated, except those with pending calls.
+    /// </summary>
     public int StationsMax { get; init; } = 10_000;
 
-    /// <summary>A station that nothing has needed for so long is passivated, ms.</summary>
+    /// <summary>The idle time in milliseconds after which a station is passivated.</summary>
     public long PassivateAfterMs { get; init; } = 600_000;
 
     /// <summary>False if checkpoints are discarded, as in an offline run. A checkpoint then omits the state of windows, stations and batches.</summary>
     public bool HasStore { get; init; } = true;
 
-    /// <summary>Records that may wait for stations to be loaded before the shard stops reading, and their bytes.</summary>
+    /// <summary>The number of records, and their total bytes, that may wait for stations to load before the shard applies backpressure.</summary>
     public int ArrivalsMax { get; init; } = 10_000;
     public long ArrivalBytesMax { get; init; } = 16 * 1024 * 1024;
 
@@ -95,12 +97,12 @@ internal sealed record ShardSettings
     /// </summary>
     public bool ReportsLogEnds { get; init; }
 
-    /// <summary>Every part applied is raised as an event (trace, tests, checkers), not only counted.</summary>
+    /// <summary>True to raise an event for every applied station event instead of only counting it. Traces, tests and checkers use this.</summary>
     public bool DetailedEvents { get; init; }
 
     /// <summary>
-    /// How often a part is applied: once, unless a self-test wants a record dropped (0) or doubled (2) on purpose, past
-    /// the marks, to see that the checks notice. Null in every other use.
+    /// Returns how often a station event is applied. Self-tests use it to drop (0) or duplicate (2) a record after deduplication, to verify that the checks
+    /// detect the fault. Null in all other uses, which applies each event once.
     /// </summary>
     public Func<SourcePartition, EventOffset, int>? ApplyTimes { get; init; }
 
@@ -112,26 +114,26 @@ internal sealed record ShardSettings
     public static string BatchTopicOf(string group) => $"{group}.batch-results";
 
     /// <summary>
-    /// The consumer group whose offsets say how far the slowest shard is; it has no members. What read sources in the first release gave it its name,
-    /// which stays: rights at brokers name it.
+    /// Returns the consumer group whose offsets show the progress of the slowest shard. The group has no members. Its name comes from the first release and
+    /// must not change, because broker ACLs refer to it.
     /// </summary>
     public static string PositionsGroupOf(string group) => $"{group}.router";
 
     public string DeadLetterTopic => $"{Group}.dead-letters";
 
-    /// <summary>Dead letters on their way through the normal path again.</summary>
+    /// <summary>The topic through which replayed dead letters re-enter normal processing.</summary>
     public string ReplayTopic => $"{Group}.replays";
 
-    /// <summary>The source topics keyed by station.</summary>
+    /// <summary>The source topics that are keyed by station.</summary>
     public IEnumerable<TopicConfiguration> KeyedTopics => Pipeline.KafkaTopics.Where(topic => topic.Keyed);
 
-    /// <summary>How far a time of this topic may be ahead of the clock, ms.</summary>
+    /// <summary>Returns how far a timestamp of the topic may be ahead of the clock, in milliseconds.</summary>
     public long AheadMaxMsOf(string topic) =>
         Pipeline.FindKafkaTopic(topic)?.AheadMaxMs ?? TimestampAheadMaxMs;
 
     public bool IsKeyed(string topic) => Pipeline.FindKafkaTopic(topic) is { Keyed: true };
 
-    /// <summary>The one shard that reads a source partition; null: all do.</summary>
+    /// <summary>Returns the only shard that reads a source partition, or null if all shards read it.</summary>
     public ShardId? ReaderOf(TopicPartition source) => IsKeyed(source.Topic) ? new ShardId(source.Partition) : null;
 
     /// <summary>Returns the shard whose node reports the consumption progress of a source partition.</summary>
@@ -141,14 +143,14 @@ internal sealed record ShardSettings
     /// <summary>Returns the shard that closes a shard's dead letters: the shard itself, or another shard if resharding removed it.</summary>
     public ShardId DeadLetterOwnerOf(ShardId writer) => new(writer.Value % ShardCount);
 
-    /// <summary>What key, value and batch of an upload may have together.</summary>
+    /// <summary>Returns the limit for the combined size of an upload's key, value and batch.</summary>
     public int UploadBytesMax(string topic) =>
         Math.Min(Math.Min(RecordBytesMax, OutputBytesMax), TopicBytesMax.TryGetValue(topic, out var most) ? most - BatchOverheadBytes : int.MaxValue);
 
     public int PartitionsOf(string topic) =>
         PartitionCounts.TryGetValue(topic, out var count) ? count : 1;
 
-    /// <summary>What shards write goes to the same partitions.</summary>
+    /// <summary>Returns true if both settings send shard output to the same partitions.</summary>
     public bool HasSamePartitions(ShardSettings other) =>
         PartitionCounts.Count == other.PartitionCounts.Count
         && PartitionCounts.All(topic => other.PartitionCounts.TryGetValue(topic.Key, out var count) && count == topic.Value);

@@ -32,10 +32,10 @@ internal sealed class Arrival
 
     public LogRecord Record { get; private set; }
 
-    /// <summary>All that a record sends that the shard itself takes apart, to whichever shard; of an envelope all is the shard's own.</summary>
+    /// <summary>The routing result for all shards of a record that this shard splits itself. For an envelope, all events belong to this shard.</summary>
     public RoutedRecord Routed { get; } = new();
 
-    /// <summary>Where what it says stands.</summary>
+    /// <summary>The tables that hold the record's station events.</summary>
     public RoutedEvents Events { get; private set; }
 
     /// <summary>The incarnation of the source partition. Not used for <see cref="ArrivalKind.ForwardedEvents"/>.</summary>
@@ -47,16 +47,16 @@ internal sealed class Arrival
     /// <summary>For <see cref="ArrivalKind.ForwardedEvents"/>: why the message cannot be parsed, or null if it is valid.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>It holds a global record, which concerns every station that owes a call.</summary>
+    /// <summary>True if the arrival contains a global record, which affects every station with a pending call.</summary>
     public bool IsGlobal { get; private set; }
 
-    /// <summary>The newest version of the configuration by which any of it was routed.</summary>
+    /// <summary>The newest configuration version that routed any of the arrival's records.</summary>
     public long Rules { get; private set; }
 
-    /// <summary>What it says of the shard's own stations.</summary>
+    /// <summary>The routed records for this shard's stations.</summary>
     public ReadOnlySpan<RoutedEvents.Record> Own => Events.Records.Of(own);
 
-    /// <summary>Of each part its station, as far as it is in memory; null where the part needs none.</summary>
+    /// <summary>The resident station of each station event, or null if the event needs no station.</summary>
     public RowList<Station?> Stations { get; } = new();
 
     public Arrival() => Events = Routed.Events;
@@ -120,11 +120,11 @@ internal sealed class Arrival
         Begin(default);
     }
 
-    /// <summary>A part changes a station: it is neither rejected nor global, nor about nobody.</summary>
+    /// <summary>Returns true if the event changes a station: it is not rejected, is not global, and has a station id.</summary>
     public static bool NeedsStation(in RoutedEvents.Record record, in RoutedEvents.Event part) =>
         !record.Global && part.Rejected is null && !part.Station.IsEmpty;
 
-    // The stations that its own parts change, each once.
+    // Returns the distinct ids of the stations that this shard's events change.
     private string[] StationIds()
     {
         var ids = new HashSet<string>(StringComparer.Ordinal);
@@ -187,6 +187,6 @@ internal sealed record WaitingRecord(ArrivalKind Kind, LogRecord Record, IReadOn
     public required Origin? WrittenBy { get; init; }
     public required InboundChannel? Channel { get; init; }
 
-    /// <summary>How much it holds.</summary>
+    /// <summary>The size of the buffered data in bytes.</summary>
     public required long Bytes { get; init; }
 }

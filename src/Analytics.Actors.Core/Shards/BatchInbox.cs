@@ -9,7 +9,7 @@ namespace Analytics.Actors.Core.Shards;
 /// <summary>Deduplicates incoming manifests and outcomes and passes them to the shard's batches.</summary>
 internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, BatchRegister batches, Deduplicator repeats)
 {
-    /// <summary>Under this name marks are kept of what the shard is told of batches.</summary>
+    /// <summary>The pseudo-partition that keys the deduplication offsets of batch messages.</summary>
     public TopicPartition Log => repeats.BatchLog;
 
     /// <summary>True if there is capacity again for outcomes of records that the shard has not read.</summary>
@@ -23,7 +23,10 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         outputs.Outbox.OutputBytes < settings.OutboxBytesMax
         && (outputs.Outbox.HasPriorityMessages || !(envelope.Answers.Any(batches.IsEarly) && batches.IsBufferFull));
 
-    /// <summary>What another shard has told. Whether it had come before its lane tells; of what was sent in another way, its origin.</summary>
+    /// <summary>
+    /// Processes a message from another shard. Its channel has already deduplicated it. A message that arrived in another way is deduplicated by its
+    /// origin.
+    /// </summary>
     public void Take(BatchEnvelope envelope, in LogRecord record, long nowMs)
     {
         foreach (var manifest in envelope.Manifests) Take(manifest, nowMs);
@@ -38,7 +41,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         repeats.DetectGap(source, mark, manifest.PreviousOffset);
 
         if (!mark.Advance(new EventOffset(manifest.Offset, manifest.Index, 0))) return;
-        // A repeated output opens the same batch again, at another offset: it is over or open already.
+        // A duplicate output announces the same batch at another offset. That batch is already open or closed.
         if (Origin.TryParse(manifest.Origin, out var origin)
             && (repeats.IsRolledBack(origin, manifest.Topic)
                 || !repeats.OffsetOf(repeats.BatchLog, origin, manifest.Topic).Advance(new EventOffset(origin.Sequence, manifest.Index, 0))))
@@ -46,7 +49,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         batches.Announce(manifest, source, nowMs);
     }
 
-    /// <summary>The dead letter of what another shard has told and nobody can use.</summary>
+    /// <summary>Creates the dead letter for an unusable message from another shard.</summary>
     public static DeadLetter BadEnvelope(in LogRecord record, string detail, long nowMs) => DeadLetter.Of(
         new SourcePartition(record.Partition.Topic, 0, record.Partition.Partition), record.Offset, 0, "", new Rejection("bad-envelope", detail), record.Value,
         nowMs);

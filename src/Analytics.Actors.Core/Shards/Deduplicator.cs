@@ -32,10 +32,10 @@ internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs,
     }
 
     /// <summary>
-    /// An output of ours that its writer sent twice stands at two offsets; its origin tells. Its batch is that of the first copy, whose answer is
-    /// given or on its way: one for the repeat could only take that one's place.
+    /// Returns false for a duplicate of the cluster's own output. An output that was sent twice has two offsets, but the same origin. The duplicate shares
+    /// the batch of the first copy, so its outcome could only replace the outcome of the first copy.
     /// </summary>
-    /// <param name="mark">Of its writer; null: the record is none of ours.</param>
+    /// <param name="mark">The deduplication offset of the producing shard, or null if the record is not an output of this cluster.</param>
     public bool IsNewOutput(DedupOffsets.DedupOffset? mark, EventOffset place)
     {
         if (mark is null || mark.Advance(place)) return true;
@@ -51,7 +51,10 @@ internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs,
         return true;
     }
 
-    /// <summary>A copy that comes later may concern another shard than the first one did: a sequence not above the highest is a repeat for all.</summary>
+    /// <summary>
+    /// Advances the deduplication offsets past an output. A later duplicate may be routed to another shard than the first copy, so every shard must treat a
+    /// sequence number at or below the highest as a duplicate.
+    /// </summary>
     public void NoteWritten(in Origin origin, string topic)
     {
         if (settings.EarlierStores.IsRolledBack(origin, topic)) return;

@@ -8,23 +8,23 @@ internal sealed class PartitionCursor(TopicPartition partition)
     private RecordDigest? last;
     private bool isDirty;
 
-    // Where a record is passed that has been received and waits: behind it nothing stands up to there.
+    // A deferred skip. When the buffered records before From have been applied, the position moves to To.
     private (long From, long To, RecordDigest? Last) passed = (-1, -1, null);
 
     public TopicPartition Partition => partition;
 
-    /// <summary>The next offset to take: ahead of the position while records wait.</summary>
+    /// <summary>The next offset to receive. It is ahead of <see cref="Next"/> while records are buffered.</summary>
     public long Received { get; set; }
 
-    /// <summary>The next offset to apply; null where nothing was applied yet.</summary>
+    /// <summary>The next offset to apply, or null if nothing has been applied yet.</summary>
     public long? Next { get; private set; }
 
     public int Incarnation { get; private set; }
 
-    /// <summary>When it was read last, more was there than came.</summary>
+    /// <summary>True if the last fetch left records unread.</summary>
     public bool HasBacklog { get; set; }
 
-    /// <summary>How plain records of this incarnation are taken; null before the first.</summary>
+    /// <summary>The fast-path state for plain records of this incarnation, or null before the first such record.</summary>
     public PlainSource? Plain { get; set; }
 
     public PartitionPosition Position => new(partition, Next!.Value, last?.TimestampMs ?? -1, last?.Checksum ?? 0, Incarnation);
@@ -36,7 +36,7 @@ internal sealed class PartitionCursor(TopicPartition partition)
         passed = (-1, -1, null);
     }
 
-    /// <summary>All before this offset has been applied; what the record before it was, the run tells in which it came.</summary>
+    /// <summary>Records that everything before this offset has been applied. The digest of the preceding record is set later from its run.</summary>
     public void Advance(long next)
     {
         (Next, last) = (next, null);
@@ -64,10 +64,10 @@ internal sealed class PartitionCursor(TopicPartition partition)
         return true;
     }
 
-    /// <summary>True where it was not to be written yet.</summary>
+    /// <summary>Marks the cursor as dirty. Returns true if it was not already dirty.</summary>
     public bool Touch() => !isDirty && (isDirty = true);
 
-    /// <summary>Its position has moved, and nothing of the shard with it.</summary>
+    /// <summary>True if the position has moved without any change to the shard's state.</summary>
     public bool IsMoved { get; set; }
 
     public void Saved() => isDirty = IsMoved = false;

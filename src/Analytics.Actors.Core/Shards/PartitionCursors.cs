@@ -14,8 +14,8 @@ namespace Analytics.Actors.Core.Shards;
 internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outputs, long rulesKnown)
 {
     /// <summary>
-    /// Positions that moved over records of others are written after so long: whoever takes the shard over passes over those again, and an
-    /// old position would look like a gap where logs are trimmed.
+    /// The delay before persisting positions that only skipped records of other shards. The next owner can skip those records again, but a stale position
+    /// would look like a gap once the log is trimmed.
     /// </summary>
     private const long MovedStoredAfterMs = 5_000;
 
@@ -24,7 +24,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     private readonly List<PartitionCursor> dirty = [];
     private readonly SortedDictionary<TopicPartition, long> readUntil = [];
 
-    // Those whose position has moved over what does not concern the shard: to write that may wait.
+    // The cursors that only skipped records of other shards. Persisting their positions can wait.
     private readonly List<PartitionCursor> moved = [];
     private long? movedSinceMs;
     private PartitionCursor? found;
@@ -34,13 +34,12 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
 
     public bool IsDirty => dirty.Count > 0;
 
-    /// <summary>When moved positions are to be written, ms; null: none are.</summary>
+    /// <summary>The time in milliseconds at which the moved positions must be persisted, or null if there are none.</summary>
     public long? NextDueMs => movedSinceMs + MovedStoredAfterMs;
 
     /// <summary>
-    /// The version by which a record was routed that the shard has met and cannot take: it may concern topics and modules that
-    /// only that version knows. From there on nothing is taken; who takes the shard over with that version reads it again.
-    /// Null: it has met none.
+    /// The newer configuration version that routed a record that the shard cannot process, or null if there is none. The record may refer to topics and
+    /// modules that only this version declares. The shard stops reading, and an owner with that version reads the record again.
     /// </summary>
     public long? AwaitedVersion { get; private set; }
 
@@ -68,14 +67,14 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         readUntil.Count > 0 && new TopicPartition(source.Topic, source.Partition) is var partition && offset < readUntil.GetValueOrDefault(partition)
         && source.Incarnation == Of(partition).Incarnation;
 
-    /// <summary>Restores a position that the next checkpoint writes.</summary>
+    /// <summary>Sets a position and includes it in the next checkpoint.</summary>
     public void Move(PartitionPosition position)
     {
         Restore(position);
         Touch(Of(position.Partition));
     }
 
-    /// <summary>All before this offset has been applied.</summary>
+    /// <summary>Records that everything before this offset has been applied.</summary>
     public void Advance(PartitionCursor log, long next)
     {
         log.Advance(next);
@@ -90,7 +89,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         moved.Add(log);
     }
 
-    /// <summary>The next checkpoint writes all positions that have moved.</summary>
+    /// <summary>Includes all moved positions in the next checkpoint.</summary>
     public void TouchMoved()
     {
         foreach (var log in moved)
@@ -109,7 +108,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     }
 
     /// <summary>
-    /// A source partition is read in this life, of which the shard may have no position yet; or its log has lost the offsets up to one.
+    /// Opens an incarnation of a source partition. The shard may have no position in it yet, or the log may have been trimmed past the position.
     /// </summary>
     public void Open(SourceOpening opening)
     {
@@ -132,7 +131,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         if (opening.SkipTo > log.Received)
         {
             outputs.Raise(new SourceSkipped(outputs.Shard, opening.Source, log.Received, opening.SkipTo.Value));
-            // Nobody has read the record before that one.
+            // The record before that offset was never read, so its digest is unknown.
             SkipTo(log, opening.SkipTo.Value, new RecordDigest(-1, 0));
         }
         else
@@ -146,7 +145,9 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         AwaitedVersion is null && HasRules(opening) && Of(opening.Partition) is { Next: not null } log
         && log.Incarnation == opening.Incarnation && log.Received >= opening.First && !(log.Received >= opening.Barrier) ? log.Received : null;
 
-    /// <summary>The log of a run, where the shard takes it: its position lies in it.</summary>
+    /// <summary>
+    /// Returns the cursor of the run's partition if the shard can process the run and its position lies within the run. Otherwise returns null.
+    /// </summary>
     public PartitionCursor? Begin(RoutedRun run)
     {
         var log = Of(run.Partition);
@@ -163,7 +164,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         movedSinceMs ??= moved.Count > 0 ? nowMs : null;
     }
 
-    /// <summary>The shard knows the version by which something was routed.</summary>
+    /// <summary>Returns true if the shard has the configuration version that routed a record. Otherwise sets <see cref="AwaitedVersion"/>.</summary>
     public bool MayTake(long rules)
     {
         if (rules <= settings.ConfigurationVersion) return true;
@@ -171,7 +172,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         return false;
     }
 
-    /// <summary>The shard reads the source itself, and its record is still to come.</summary>
+    /// <summary>Returns true if the shard reads the source partition itself and has not yet applied the record.</summary>
     public bool IsAhead(SourcePartition source, long offset) =>
         Of(new TopicPartition(source.Topic, source.Partition)) is { Next: { } next } log
         && (log.Incarnation < source.Incarnation || (log.Incarnation == source.Incarnation && next <= offset));
@@ -179,7 +180,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     /// <summary>Returns true if the last fetch of any partition of the topic left records unread.</summary>
     public bool HasBacklog(string topic) => logs.Values.Any(log => log.HasBacklog && log.Partition.Topic == topic);
 
-    /// <summary>The positions changed since the last call, for a checkpoint.</summary>
+    /// <summary>Returns the positions that changed since the last call, for a checkpoint.</summary>
     public IReadOnlyList<PartitionPosition> TakeChanged()
     {
         if (dirty.Count == 0) return [];

@@ -25,14 +25,14 @@ internal sealed class PlainSource(SourcePartition source, AppliedTopic? topic, W
 
     public SourcePartition Source => source;
 
-    /// <summary>A record further ahead of the clock is not plain, ms.</summary>
+    /// <summary>How far the timestamp of a plain record may be ahead of the clock, in milliseconds.</summary>
     public required long AheadMaxMs { get; init; }
     public AppliedTopic Topic => topic!;
 
     /// <summary>The partition's deduplication offset; null until the first plain record.</summary>
     public DedupOffsets.DedupOffset? Dedup { get; set; }
 
-    /// <summary>The record under its key is plain. The windows need not look for its members then, until <see cref="End"/>.</summary>
+    /// <summary>Returns true if the record is plain and matches its key. The windows then reuse the located fields until <see cref="End"/> is called.</summary>
     public bool TryBegin(in LogRecord record)
     {
         if (item is null || record.Origin is { Length: > 0 } || record.IsRecomputed || record.Encoded?.Failure is not null) return false;
@@ -51,7 +51,7 @@ internal sealed class PlainSource(SourcePartition source, AppliedTopic? topic, W
         return true;
     }
 
-    /// <summary>The record has been applied.</summary>
+    /// <summary>Releases the record after it has been applied.</summary>
     public void End()
     {
         context!.FastReader = null;

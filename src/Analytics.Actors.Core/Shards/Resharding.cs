@@ -31,11 +31,11 @@ internal sealed class Resharding
     private readonly Dictionary<ShardId, ShardState> states;
     private readonly HashSet<string>[] stations;
 
-    // Triggers have numbers of their shard, which two shards have given: each gets another one, once.
+    // Trigger ids are unique only within a shard, so the triggers of each station are renumbered exactly once.
     private readonly HashSet<string> renumbered = new(StringComparer.Ordinal);
     private long nextTrigger;
 
-    // Global windows by shard, and those that every shard gets.
+    // The global windows of each shard, and the global windows that every shard receives.
     private readonly Dictionary<(ShardId Shard, string Topic), EntityState> globals = [];
     private readonly SortedDictionary<string, EntityState> common = new(StringComparer.Ordinal);
 
@@ -54,10 +54,11 @@ internal sealed class Resharding
 
     private IEnumerable<StoredShard> Present => stored.Shards.Where(shard => shard.Shard.Value < stored.Count);
 
-    /// <summary>Changes the number of shards, or finds out why that cannot be done yet.</summary>
-    /// <param name="pipeline">The newest version of the configuration.</param>
-    /// <param name="passedOver">Topics that nobody can read: where shards stand at different places, all go on at the furthest.</param>
-    /// <returns>What the shards have to do first, one line each; empty where the number was changed.</returns>
+    /// <summary>Changes the number of shards, or reports why the change is not possible yet.</summary>
+    /// <param name="pipeline">The newest configuration version.</param>
+    /// <param name="passedOver">Unreadable topics to skip. If the shards are at different offsets in such a topic, all resume at the highest
+    /// offset.</param>
+    /// <returns>One line for each unmet precondition. Empty if the number of shards was changed.</returns>
     public static IReadOnlyList<string> Run(IShardRows rows, PipelineConfiguration pipeline, int count, params IReadOnlyCollection<string> passedOver)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
@@ -124,7 +125,7 @@ internal sealed class Resharding
                 continue;
             }
 
-            // Of a store that was upgraded shards may have heard of more than they have read.
+            // In an upgraded store, a deduplication offset may be ahead of the shard's position.
             var source = $"p|{positions.Key.Topic}|{places[0].Incarnation}|{positions.Key.Partition}";
             if (stored.Dedup.Any(mark => mark.Mark.Source == source && mark.Mark.Highest.Offset >= places[0].Next))
                 yield return $"{positions.Key} has not been consumed up to the offset that an earlier release reached. "
@@ -132,7 +133,7 @@ internal sealed class Resharding
         }
     }
 
-    // An upgrade has left positions in topics that are read no more.
+    // An upgrade may have left positions in internal topics that are not consumed any more.
     private bool IsPerShard(string topic) => keyed.Contains(topic) || settings.IsKeyed(topic) || topic == settings.EventsTopic || topic == settings.BatchTopic;
 
     private MovedEntity Place(EntityState row, ShardId from, Dictionary<string, int> homes)
@@ -150,7 +151,7 @@ internal sealed class Resharding
                 if (!isAttempts) homes[call] = HomeOf(HandlerCallState.Parser.ParseFrom(row.State));
                 return new MovedEntity(row.Kind, row.Key, new ShardId(homes[call]), null);
             default:
-                // Further rows of a batch come after its first one, and go where that goes.
+                // The additional rows of a batch follow its first row and move to the same shard.
                 var (batch, isFurther) = BatchStateMessage.BatchOf(row.Key);
                 if (!isFurther || !homes.TryGetValue(batch, out var home)) homes[batch] = home = HomeOf(BatchState.Parser.ParseFrom(row.State));
                 return new MovedEntity(row.Kind, row.Key, new ShardId(home), null);
@@ -164,7 +165,7 @@ internal sealed class Resharding
         return new ShardId(shard);
     }
 
-    // Beside its station lives the batch of a record of one.
+    // The batch of a single-station record belongs to that station's shard.
     private int HomeOf(BatchState batch) =>
         BatchStateMessage.FromMessage(batch.Batch).ShardOf(batch.Module, count)
         ?? Murmur2.Partition(batch.Expected.Concat(batch.Answers.Select(answer => answer.Station)).First(), count);
@@ -175,7 +176,7 @@ internal sealed class Resharding
     private byte[]? MoveCalls(EntityState row, ShardId from)
     {
         var state = StationState.Parser.ParseFrom(row.State);
-        // One that has come from an earlier shard is seen again.
+        // The scan meets a station again if it was moved here from a lower shard.
         if (state.Triggers.Count == 0 || !renumbered.Add(row.Key)) return null;
         var numbers = state.Triggers.Select(trigger => trigger.Id).Order().ToDictionary(before => before, _ => nextTrigger++);
         foreach (var trigger in state.Triggers)
@@ -188,8 +189,8 @@ internal sealed class Resharding
         return state.ToByteArray();
     }
 
-    // An input that refers to a global window stays what it was, also where the shards did not all have the same one: of a topic that was made
-    // anew, or has lost records, one may have read more than another.
+    // A captured input that refers to a global window must not change. The shards' copies of that window can differ if the topic was re-created or lost
+    // records, so the input then stores its own copy.
     private void Keep(CapturedTopic captured, long capturedMs, ShardId from)
     {
         if (captured.Superseded || captured.Status != (int)Stations.TopicStatus.Available || !globals.TryGetValue((from, captured.Topic), out var own)
@@ -215,7 +216,7 @@ internal sealed class Resharding
             state = number < count
                 ? StateOf(shard, state, told)
                 : new ShardState { LastLetter = state.LastLetter, LastLetterMs = state.LastLetterMs, LastTold = told, Destinations = { state.Destinations } };
-            // One without any checkpoint would not look for what its stations owe.
+            // The checkpoint number must be at least 1, or the new owner would not scan for pending calls.
             var last = stored.Shards.FirstOrDefault(row => row.Shard == shard)?.CheckpointNumber ?? 0;
             shards.Add(new StoredShard(shard, epoch, Math.Max(1, last), isReleased, rules, state.ToByteArray()));
         }
@@ -225,7 +226,7 @@ internal sealed class Resharding
 
     private ShardState StateOf(ShardId shard, ShardState own, long told)
     {
-        // What is only counted goes on somewhere. One that is no more has its dead letters closed, and in the end dropped, by another.
+        // Counters carry over to one successor shard. That shard also closes and eventually expires the dead letters of a removed shard.
         var predecessors = Present.Where(before => before.Shard.Value % count == shard.Value).Select(before => states[before.Shard]).ToList();
         var letters = states.Where(before => before.Key.Value % count == shard.Value && before.Value.LastLetter > 0).Select(before => before.Value.LastLetterMs)
             .DefaultIfEmpty(-1).Max();
@@ -262,23 +263,23 @@ internal sealed class Resharding
     {
         foreach (var positions in stored.Positions.GroupBy(position => position.Position.Partition).OrderBy(group => group.Key))
         {
-            // Partition i of a keyed source stays with shard i.
+            // Partition i of a keyed topic stays with shard i.
             if (IsPerShard(positions.Key.Topic))
             {
                 foreach (var own in positions.Where(position => keyed.Contains(positions.Key.Topic) && position.Shard.Value < count)) yield return own;
                 continue;
             }
 
-            // They differ where a topic is passed over, and in whether they remember the record before.
+            // Positions differ only for skipped topics, and in whether they have the digest of the preceding record.
             var common = positions.Select(position => position.Position).MaxBy(position => (position.Incarnation, position.Next, position.HasDigest))!;
             for (var shard = 0; shard < count; shard++) yield return new ShardPosition(new ShardId(shard), common);
         }
     }
 
-    // What one shard has seen below the line the others have, too, as far as it concerned them: so the highest place counts for all.
+    // Every shard has applied its share of the records below the common position, so the highest deduplication offset is valid for all shards.
     private IEnumerable<ShardDedup> MoveMarks()
     {
-        // Lanes between shards begin anew.
+        // The channels between shards start empty.
         foreach (var marks in stored.Dedup.Where(mark => !mark.Mark.Source.Contains('/', StringComparison.Ordinal))
             .GroupBy(mark => (mark.Mark.Log.Topic, mark.Mark.Source)))
         {
@@ -292,7 +293,7 @@ internal sealed class Resharding
             var isGlobal = marks.Key.Source.Split('|') is ["p", var topic, ..] && pipeline.FindKafkaTopic(topic) is { Scope: TopicScope.Global };
             for (var shard = 0; shard < count; shard++)
             {
-                // Each shard has applied a global record. Who has applied what of the others cannot be told by station: the sum stays right.
+                // Every shard applies each global record. Other counts cannot be split by station, so only their total is preserved.
                 var applied = marks.Where(mark => isGlobal ? mark.Shard == marks.First().Shard : mark.Shard.Value % count == shard).Select(mark => mark.Mark)
                     .ToList();
                 yield return new ShardDedup(new ShardId(shard), new DedupState(

@@ -119,7 +119,7 @@ internal sealed class Shard
 
     public IReadOnlyDictionary<string, TopicWindow> Globals => globals.All;
 
-    /// <summary>The version of the configuration that the shard runs.</summary>
+    /// <summary>The configuration version that the shard runs.</summary>
     public long ConfigurationVersion => settings.ConfigurationVersion;
 
     /// <summary>See <see cref="PartitionCursors.AwaitedVersion"/>.</summary>
@@ -166,7 +166,7 @@ internal sealed class Shard
         }
     }
 
-    /// <summary>Number of the last checkpoint taken.</summary>
+    /// <summary>The number of the last checkpoint taken.</summary>
     public long CheckpointNumber { get; private set; }
 
     /// <summary>True while a checkpoint is being committed. The next one can be taken when the outcome is known.</summary>
@@ -188,7 +188,7 @@ internal sealed class Shard
     /// <summary>True if the shard has consumed records since its last checkpoint.</summary>
     public bool HasUnsavedRecords => logs.IsDirty;
 
-    /// <summary>Results, calls, another shard or an operator wait for the next checkpoint.</summary>
+    /// <summary>True if results, calls, another shard or an operator are waiting for the next checkpoint.</summary>
     public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
 
     /// <summary>

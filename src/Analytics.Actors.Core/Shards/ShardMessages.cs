@@ -12,7 +12,7 @@ internal sealed class ShardMessages(
     ShardSettings settings, ShardOutputs outputs, CallRegister calls, PartitionCursors logs, ShardBacklog backlog, Arrivals arrivals, BatchInbox batches,
     MessageReceiver receiver)
 {
-    // What goes to one shard together.
+    // The target size of one message to a shard.
     private const int MessageBytes = 64 * 1024;
 
     // Minimum interval between resend requests, because each request resends everything that is in flight.
@@ -28,10 +28,10 @@ internal sealed class ShardMessages(
     private readonly SortedList<int, (ShardMessage Message, long Bytes)> messages = [];
     private long? askedMs;
 
-    /// <summary>When something is to be sent again, ms; null: nothing is.</summary>
+    /// <summary>The time in milliseconds of the next resend, or null if nothing is unacknowledged.</summary>
     public long? NextDueMs => sender.DueMs;
 
-    /// <summary>Another shard has told something, or has heard what this one told.</summary>
+    /// <summary>Processes the entries and acknowledgements in a message from another shard.</summary>
     public void Receive(ShardMessage message, long nowMs)
     {
         if (message.StoreId != settings.StoreId) return;
@@ -48,7 +48,7 @@ internal sealed class ShardMessages(
         for (var index = 0; index < message.Told.Count; index++)
         {
             var entry = message.Told[index];
-            // What comes of a source now would have what was sent before it taken for a repeat.
+            // Accepting a source's entry at this point would make entries that were sent earlier look like duplicates.
             if (outbox.HasPriorityMessages && MessageChannel.SourceOf(entry.Lane) is not null)
             {
                 backlog.HasRefusedMessages = true;
@@ -62,7 +62,7 @@ internal sealed class ShardMessages(
         }
     }
 
-    /// <summary>What is to be told to other shards now.</summary>
+    /// <summary>Collects the messages that are due to be sent to other shards.</summary>
     public void Take(long nowMs, List<NodeEffect> effects)
     {
         outbox.TakeMessages(sender);
@@ -93,7 +93,7 @@ internal sealed class ShardMessages(
         foreach (var (to, known) in heard) MessageTo(to.Value).Heard.Add(known);
         foreach (var (to, entry) in told)
         {
-            // A large one goes alone: it may be as large as a message can be.
+            // A large entry is sent alone, because it may reach the message size limit by itself.
             if (messages.TryGetValue(to.Value, out var begun) && begun.Bytes + entry.Value.Length > MessageBytes)
             {
                 effects.Add(new SendMessage(begun.Message));

@@ -19,7 +19,7 @@ internal sealed class ShardRecovery(
 {
     private readonly StateWriter writer = new();
 
-    /// <summary>Fills what is new with what a takeover read.</summary>
+    /// <summary>Initializes a new shard from the state that the takeover read.</summary>
     public void Load(RecoveredShard recovered)
     {
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);

@@ -11,10 +11,10 @@ namespace Analytics.Actors.Core.Shards;
 /// <summary>Manages the stations of one shard: loading and passivation, timers, and the changes for the next checkpoint.</summary>
 internal sealed class ShardStations
 {
-    // More than a station can have of topics and modules: what follows is others'.
+    // More windows than one station can have, so any further rows belong to other stations.
     private const int WindowsPerStationMax = 100;
 
-    /// <summary>Stations that one order to load names.</summary>
+    /// <summary>The maximum number of stations in one load request.</summary>
     private const int LoadSizeMax = 500;
 
     private readonly ShardSettings settings;
@@ -28,13 +28,13 @@ internal sealed class ShardStations
     private readonly List<Station> changed = [];
     private readonly List<EntityState> emptied = [];
 
-    // Those whose windows are looked for in the store.
+    // The stations whose window rows must be looked up in the store.
     private readonly List<string> searched = [];
 
     // Stations that are being loaded because a stored window has expired.
     private readonly HashSet<string> expiring = new(StringComparer.Ordinal);
 
-    // A global topic calls modules, of every station: none may be passivated.
+    // If a global topic triggers modules, it does so for every station, so no station may be passivated.
     private readonly bool keepsAll;
 
     // The last checkpoint that is known to have committed.
@@ -65,7 +65,7 @@ internal sealed class ShardStations
 
     public bool IsDirty => changed.Count > 0 || emptied.Count > 0;
 
-    /// <summary>When the next of them wants to hear of time, ms; null: never.</summary>
+    /// <summary>The time in milliseconds at which the next station timer or expiry scan is due, or null if there is none.</summary>
     public long? NextDueMs => DueTimes.Earlier(timers.NextDueMs, expiry.DueMs);
 
     /// <summary>Updates the station's timer and lists the station for the next checkpoint if it has changed.</summary>
@@ -83,7 +83,7 @@ internal sealed class ShardStations
         else if (station.Entry.WakeTimer is { } timer) timer.DueMs = null;
     }
 
-    /// <summary>The first is known of the station: it exists.</summary>
+    /// <summary>Counts a station when its first data arrives.</summary>
     public void Include(Station station)
     {
         station.Entry.IsCounted = true;
@@ -91,8 +91,8 @@ internal sealed class ShardStations
         outputs.Raise(new StationAppeared(outputs.Shard, station.Id));
     }
 
-    /// <summary>The station is as if it had never been.</summary>
-    /// <param name="keys">Rows of it that no window in memory stands for.</param>
+    /// <summary>Removes a station from the count and deletes the given rows.</summary>
+    /// <param name="keys">The keys of the station's rows that have no window in memory.</param>
     public void Forget(Station station, IReadOnlyList<string> keys)
     {
         foreach (var key in keys) emptied.Add(new EntityState(EntityKind.Window, key, null));
@@ -127,13 +127,13 @@ internal sealed class ShardStations
             }
             else if (!calls.IsClosed)
             {
-                // It sees what is due when it is here.
+                // The station handles its due timers after it is loaded.
                 Residents.Load(id);
             }
         }
     }
 
-    /// <summary>The rows of a station's windows are to be read, of topics that are gone too.</summary>
+    /// <summary>Requests all window rows of a station, including those of removed topics.</summary>
     public void Search(string station) => searched.Add(station);
 
     /// <summary>Collects the pending store reads: the required stations and the next page of a scan.</summary>
@@ -157,8 +157,8 @@ internal sealed class ShardStations
         if (expiry.TakePage(out var key)) effects.Add(new LoadPage(shard, epoch, EntityKind.Window, key, StationScan.PageSize));
     }
 
-    /// <summary>Stations have been read; those without rows are new.</summary>
-    /// <param name="loaded">Is told of each that was asked for.</param>
+    /// <summary>Handles loaded stations. A station without rows is new.</summary>
+    /// <param name="loaded">Called for each requested station.</param>
     public void Loaded(IReadOnlyList<string> stations, IReadOnlyList<EntityState> rows, long nowMs, Action<Station, long> loaded)
     {
         var byStation = rows.ToLookup(row => row.Kind == EntityKind.Window ? StationRows.StationOf(row.Key) : row.Key, StringComparer.Ordinal);
@@ -224,7 +224,7 @@ internal sealed class ShardStations
         }
     }
 
-    /// <summary>A global topic has lost what it had. Inputs that wait have that: the checkpoint has to hold it from now on.</summary>
+    /// <summary>Handles a cleared global window. Captured inputs still refer to its old content, so the next checkpoint must store that content.</summary>
     public void GlobalEmptied()
     {
         foreach (var station in Residents.Stations.Values)
@@ -235,7 +235,7 @@ internal sealed class ShardStations
         }
     }
 
-    /// <summary>An orderly stop interrupts calls.</summary>
+    /// <summary>Interrupts the running calls for a graceful shutdown.</summary>
     public void InterruptCalls()
     {
         foreach (var station in Residents.Stations.Values)
@@ -248,7 +248,7 @@ internal sealed class ShardStations
         calls.Interrupted();
     }
 
-    /// <summary>Drops what is past its ttl, and the stations that have nothing left.</summary>
+    /// <summary>Drops entries past their TTL, and removes the stations that are left empty.</summary>
     public void Sweep(long nowMs)
     {
         for (var index = 0; index < Residents.Table.Count;)
@@ -257,14 +257,14 @@ internal sealed class ShardStations
             var station = Residents.Table.At(index);
             station.Expire(nowMs);
             Track(station);
-            // One that comes back is read from its rows: they have to be gone before it is.
+            // A station that returns is loaded from its rows, so it must stay in memory until their deletion has committed.
             if (!station.IsEmpty || station.IsDirty || station.Entry.SavedIn > committed)
             {
                 index++;
                 continue;
             }
 
-            // Another one takes its place.
+            // The last station takes this index, so the index does not advance.
             Residents.Remove(station);
             Delete(station);
         }
@@ -272,7 +272,7 @@ internal sealed class ShardStations
         Passivate(nowMs - settings.PassivateAfterMs);
     }
 
-    /// <summary>What changed since the last call, for a checkpoint.</summary>
+    /// <summary>Adds the rows that changed since the last call to a checkpoint.</summary>
     public void TakeChanged(long checkpoint, List<EntityState> entities)
     {
         entities.AddRange(emptied);

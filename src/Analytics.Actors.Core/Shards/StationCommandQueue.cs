@@ -13,11 +13,11 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     private readonly List<(StationRequest Order, long? Checkpoint)> executed = [];
     private readonly List<StationCommandEnded> ended = [];
 
-    // Stations that are to be forgotten, whose windows are looked for in the store; and what was found, by order.
+    // The forget commands that wait for the lookup of window rows, and the row keys that were found, by command number.
     private readonly List<StationRequest> searched = [];
     private readonly Dictionary<long, IReadOnlyList<string>> found = [];
 
-    /// <summary>An effect waits for the next checkpoint.</summary>
+    /// <summary>True if the effect of a command waits for the next checkpoint.</summary>
     public bool IsUnsaved { get; private set; }
 
     public void Take(StationRequest order, long nowMs)
@@ -28,13 +28,13 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
             return;
         }
 
-        // Rows of topics and modules that this version does not have are in no memory, and go with the station all the same.
+        // Rows of topics and modules that this configuration lacks are never loaded, but they must be deleted with the station.
         searched.Add(order);
         stations.Search(order.Station);
     }
 
-    /// <summary>The rows of a station's windows have been read.</summary>
-    /// <param name="keys">Those that no window in memory stands for.</param>
+    /// <summary>Continues the forget commands of a station after its window rows have been read.</summary>
+    /// <param name="keys">The keys of the rows that have no window in memory.</param>
     public void WindowsFound(string station, IReadOnlyList<string> keys, long nowMs)
     {
         List<StationRequest> orders = [.. searched.Where(order => order.Station == station)];
@@ -43,7 +43,7 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
         foreach (var order in orders) Begin(order, nowMs);
     }
 
-    /// <summary>A station has come into memory.</summary>
+    /// <summary>Executes the commands that waited for this station to load.</summary>
     public void Loaded(Station station, long nowMs)
     {
         if (!waiting.Remove(station.Id, out var orders)) return;
@@ -75,14 +75,14 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
         executed.RemoveAll(item => item.Checkpoint <= number);
     }
 
-    /// <summary>What has ended since the last call.</summary>
+    /// <summary>Collects the commands that have ended since the last call.</summary>
     public void TakeEnded(List<NodeEffect> effects)
     {
         effects.AddRange(ended);
         ended.Clear();
     }
 
-    /// <summary>The shard is given up: every order ends.</summary>
+    /// <summary>Ends all commands when the shard is released.</summary>
     public void Close(List<NodeEffect> effects)
     {
         TakeEnded(effects);

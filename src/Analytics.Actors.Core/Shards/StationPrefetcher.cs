@@ -55,8 +55,8 @@ internal sealed class StationPrefetcher(StationTable table)
         foreach (ref readonly var record in coming) record.Window?.PrefetchData();
     }
 
-    /// <summary>The station that the record's key names, if it is known to exist; null where that has to be looked for.</summary>
-    /// <param name="index">The record's place in the run, which has been approached.</param>
+    /// <summary>Returns the prefetched station of the record's key if it is known to exist, or null if the caller must look it up.</summary>
+    /// <param name="index">The record's index in the run. Its group must have been prefetched.</param>
     public Station? Find(in LogRecord record, int index) =>
         expected[index % GroupSize].Station is { } station && record.Key is { } key && station.HasId(key.Span) && station.Entry.IsCounted ? station : null;
 

@@ -17,7 +17,7 @@ internal static class StationRows
 {
     private const char KeySeparator = '\u001f';
 
-    /// <summary>The station that a window's row belongs to.</summary>
+    /// <summary>Returns the id of the station that owns a window row.</summary>
     public static string StationOf(string windowKey) => windowKey[..windowKey.LastIndexOf(KeySeparator)];
 
     /// <summary>The part of a window's key that follows the station id.</summary>
@@ -32,7 +32,7 @@ internal static class StationRows
         return [.. stations.SelectMany(station => topics.Select(topic => WindowKey(station, topic)))];
     }
 
-    /// <summary>Adds the rows of a station that have changed.</summary>
+    /// <summary>Adds the changed rows of a station.</summary>
     internal static void SaveChanged(Station station, List<EntityState> entities)
     {
         foreach (var window in station.Windows.All.All)
@@ -70,7 +70,7 @@ internal static class StationRows
         station.Saved();
     }
 
-    /// <summary>Deletes all rows of a station that has gone.</summary>
+    /// <summary>Deletes all rows of a removed station.</summary>
     internal static void Delete(Station station, List<EntityState> entities)
     {
         foreach (var name in station.Windows.All.Values.SelectMany(window => RowNamesOf(window.Topic)).Concat(station.Device?.All.Keys ?? []))
@@ -78,13 +78,13 @@ internal static class StationRows
         if (station.Entry.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, null));
     }
 
-    /// <summary>Fills a station with its rows. What it owes is registered with the shard; nothing goes on before it resumes.</summary>
+    /// <summary>Restores a station from its rows and registers its pending calls with the shard. No call starts until the station resumes.</summary>
     internal static void Load(Station station, IEnumerable<EntityState> rows)
     {
         var context = station.Context;
-        // The station's own row last: its captured inputs refer to windows.
+        // The station's own row is loaded last, because its captured inputs refer to windows.
         EntityState? own = null;
-        // What names the station's clock before all that is read by it.
+        // The window with the station's time zone is loaded first, because the other windows depend on the time zone.
         if (context.Pipeline.StationTimeZone is { } zone) rows = rows.OrderBy(row => row.Kind == EntityKind.Window && TopicOf(row) == zone.Topic ? 0 : 1);
         foreach (var row in rows)
         {
@@ -100,13 +100,13 @@ internal static class StationRows
         if (own is not null) LoadStation(station, own);
     }
 
-    /// <summary>All keys of a station's windows are below this, and none of a later station's.</summary>
+    /// <summary>Returns a key that sorts after all window keys of the station and before those of later stations.</summary>
     public static string AfterWindowsOf(string station) => station + (char)(KeySeparator + 1);
 
-    /// <summary>All keys of a station's windows follow this; no row has it.</summary>
+    /// <summary>Returns a key that sorts directly before all window keys of the station. No row has this key.</summary>
     public static string BeforeWindowsOf(string station) => station + KeySeparator;
 
-    /// <summary>A page of rows after this key was asked for to find one station's windows.</summary>
+    /// <summary>Returns true if a page request after this key is a lookup of one station's windows.</summary>
     public static bool IsBeforeWindows(EntityKind kind, string? after) => kind == EntityKind.Window && after is [.., KeySeparator];
 
     /// <summary>The row holds a window that is empty once its expired entries are dropped.</summary>
@@ -119,7 +119,7 @@ internal static class StationRows
         return window.IsEmpty;
     }
 
-    /// <summary>The pipeline has the topic, or the module, that a window's row is of.</summary>
+    /// <summary>Returns true if the pipeline declares the topic or module that a window row belongs to.</summary>
     public static bool HasWindow(PipelineConfiguration pipeline, string key) =>
         ModuleStateRows.ModuleOf(key) is { } module ? pipeline.Modules.ContainsKey(module)
         : ForecastRows.IsLedger(key) ? !ForecastRows.IsAbandoned(key, pipeline)
@@ -133,7 +133,7 @@ internal static class StationRows
     public static bool HasOnlyWakeTime(EntityState row) =>
         StationState.Parser.ParseFrom(row.State) is { Paused: false, Triggers.Count: 0, Waiting.Count: 0, Intervals.Count: 0 };
 
-    /// <summary>Whether a station's own row says that an operator has paused it.</summary>
+    /// <summary>Returns true if the station's own row shows that an operator has paused the station.</summary>
     public static bool IsPaused(EntityState row) => StationState.Parser.ParseFrom(row.State).Paused;
 
     public static string WindowKey(string station, string topic) => station + KeySeparator + topic;
@@ -214,7 +214,10 @@ internal static class StationRows
     private static EventSpan? SpanOf(TriggerState saved) =>
         saved.SpanRevision > 0 ? new EventSpan(saved.SpanStartMs, saved.SpanEndMs, saved.SpanRevision) : null;
 
-    /// <summary>As of when a window gives a stored call what that was to get; one that was saved by another configuration did not say.</summary>
+    /// <summary>
+    /// Returns the time to which a window is aged to rebuild the input of a stored call. A call that was saved under another configuration has no such
+    /// time, so its capture time applies.
+    /// </summary>
     internal static long AsOfMs(Protocol.CapturedTopic saved, long capturedMs) => Math.Max(saved.AsOfMs, capturedMs);
 
     private static Stations.CapturedTopic LoadCaptured(Station station, Protocol.CapturedTopic saved, long capturedMs)
@@ -229,7 +232,7 @@ internal static class StationRows
         var window = status != TopicStatus.Available ? null
             : station.Windows.Find(saved.Topic) ?? station.Context.Globals.Find(saved.Topic);
         var asOfMs = AsOfMs(saved, capturedMs);
-        // Calls that have begun since may have taken a global window further.
+        // Later calls may have aged a global window beyond that time.
         var past = window?.AgedMs > asOfMs ? station.Context.Globals.Stored(saved.Topic) : null;
         window = past ?? window;
         if (asOfMs > 0) window?.Age(asOfMs);

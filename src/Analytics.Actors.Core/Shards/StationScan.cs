@@ -13,10 +13,10 @@ namespace Analytics.Actors.Core.Shards;
 /// station.</remarks>
 internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfiguration pipeline)
 {
-    /// <summary>Rows of a page. Windows are large.</summary>
+    /// <summary>The number of rows per page. It is small because window rows are large.</summary>
     public const int PageSize = 200;
 
-    // A timer within this is waited for in memory, ms.
+    // A station whose timer is due within this many milliseconds is loaded immediately.
     private const long SoonMs = 10_000;
 
     private readonly HashSet<string> awaited = new(StringComparer.Ordinal);
@@ -27,10 +27,10 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
     private string? after;
     private bool isPageWanted = true;
 
-    /// <summary>Every station that owes a call is in memory.</summary>
+    /// <summary>True once every station with a pending call is in memory.</summary>
     public bool IsDone => kind is null && awaited.Count == 0;
 
-    /// <summary>The next page to read, once; null while one is under way, or its stations are being loaded.</summary>
+    /// <summary>Returns the next page to read, once per page. Returns null while a page or its stations are being loaded.</summary>
     public (EntityKind Kind, string? After)? TakePage()
     {
         if (!isPageWanted || kind is not { } next || awaited.Count > 0) return null;
@@ -38,7 +38,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
         return (next, after);
     }
 
-    /// <summary>Takes a page: gives the stations that must be loaded now, and those that want to be woken later.</summary>
+    /// <summary>Processes a page, and lists the stations to load immediately and the stations to wake later.</summary>
     public void Page(
         EntityKind pageKind, string? pageAfter, IReadOnlyList<EntityState> rows, long nowMs, List<string> load, List<(string Station, long DueMs)> wake)
     {
@@ -47,7 +47,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
         {
             if (kind == EntityKind.Window) load.Add(StationRows.StationOf(row.Key));
             else if (readsAll || DueMs(row, nowMs) is not { } due || due <= nowMs + SoonMs) load.Add(row.Key);
-            // One without a timer is here because it is paused.
+            // A station without a timer has a row only because it is paused.
             else if (due < long.MaxValue) wake.Add((row.Key, due));
         }
 
@@ -56,12 +56,12 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
         else (kind, after) = (kind == EntityKind.Station && readsAll ? EntityKind.Window : null, null);
     }
 
-    /// <summary>The scan goes on when this station has been loaded.</summary>
+    /// <summary>Pauses the scan until this station has been loaded.</summary>
     public void Await(string station) => awaited.Add(station);
 
     public void Loaded(string station) => awaited.Remove(station);
 
-    // When the station wants to be in memory; null: now, because it owes something.
+    // Returns when the station must be in memory. Null means immediately, because the station has pending work.
     private long? DueMs(EntityState row, long nowMs)
     {
         var state = StationState.Parser.ParseFrom(row.State);

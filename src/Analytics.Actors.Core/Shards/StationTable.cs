@@ -11,10 +11,10 @@ namespace Analytics.Actors.Core.Shards;
 /// inline. Both can be prefetched for many stations in parallel.</remarks>
 internal sealed class StationTable : IReadOnlyDictionary<string, Station>
 {
-    // How many stations pass until what was asked for is there.
+    // The prefetch distance: how many stations are processed before a prefetch completes.
     private const int Ahead = 8;
 
-    // Open addressing: a station stands at its hash or behind it, with no gap between. At most five of eight slots are taken.
+    // Open addressing with linear probing. The load factor is at most 5/8.
     private Slot[] slots = new Slot[8];
     private Station[] stations = new Station[5];
 
@@ -36,8 +36,8 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
 
     public static int HashOf(ReadOnlySpan<byte> id) => Utf8Names.Comparer.GetHashCode(id);
 
-    /// <summary>The station of this id in UTF-8; null: there is none.</summary>
-    /// <param name="hash">The id's.</param>
+    /// <summary>Returns the station with this UTF-8 id, or null if there is none.</summary>
+    /// <param name="hash">The hash of the id.</param>
     public Station? Find(ReadOnlySpan<byte> id, int hash)
     {
         for (var at = hash & Mask; slots[at].Station is { } station; at = (at + 1) & Mask)
@@ -61,10 +61,10 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
         return false;
     }
 
-    /// <summary>Asks memory for where a station of this hash would stand.</summary>
+    /// <summary>Prefetches the slot for this hash.</summary>
     public void PrefetchSlot(int hash) => Prefetch.Line(in slots[hash & Mask]);
 
-    /// <summary>The first station of this hash, which nearly always is the one that will be found; its own memory is not touched.</summary>
+    /// <summary>Returns the first station with this hash, which is nearly always the right one. The station's own memory is not read.</summary>
     public Station? Guess(int hash)
     {
         for (var at = hash & Mask; slots[at].Station is { } station; at = (at + 1) & Mask)
@@ -75,10 +75,10 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
         return null;
     }
 
-    /// <summary>The station of a place from 0 on. When one is removed the last one takes its place.</summary>
+    /// <summary>Returns the station at a zero-based index. Removing a station moves the last station to its index.</summary>
     public Station At(int index) => stations[index];
 
-    /// <summary>Asks memory for the stations behind a place, for who goes through all of them.</summary>
+    /// <summary>Prefetches the stations after an index, for callers that iterate over all stations.</summary>
     public void PrefetchFrom(int index)
     {
         if (index + 3 * Ahead < Count) Prefetch.Object(stations[index + 3 * Ahead], StationPrefetcher.StationBytes);
@@ -86,7 +86,7 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
         if (index + Ahead < Count && stations[index + Ahead].Windows.All.First is { } window) TopicWindow.Prefetch(window);
     }
 
-    /// <summary>Adds a station whose id none has.</summary>
+    /// <summary>Adds a station. Its id must not be in the table.</summary>
     public void Add(Station station)
     {
         if (Count == stations.Length) Grow();
@@ -99,7 +99,7 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
     {
         var at = Utf8Names.Comparer.GetHashCode(station.Id) & Mask;
         while (slots[at].Station != station) at = (at + 1) & Mask;
-        // Those behind it move up, but none in front of its hash.
+        // Backward-shift deletion: later entries move into the gap, but never before their home slot.
         for (var next = (at + 1) & Mask; slots[next].Station is not null; next = (next + 1) & Mask)
         {
             if (((next - slots[next].Hash) & Mask) < ((next - at) & Mask)) continue;

@@ -36,7 +36,7 @@ internal sealed class RoutedRun
     /// <summary>The configuration version with which all records of the run were split.</summary>
     public long Version { get; private set; }
 
-    /// <summary>The last record before <see cref="To"/>; null where the run has none.</summary>
+    /// <summary>The digest of the last record before <see cref="To"/>; null if the run has no records.</summary>
     public RecordDigest? Last { get; private set; }
 
     /// <summary>The total size of the records' values.</summary>

@@ -22,7 +22,7 @@ internal sealed record SourceOpening(TopicPartition Partition, int Incarnation, 
     /// <summary>The records below this offset are warm history (<see cref="PartitionRow.WarmUntil"/>).</summary>
     public long WarmUntil { get; init; } = -1;
 
-    /// <summary>The one shard that reads it, and takes its records apart itself; null: all do.</summary>
+    /// <summary>The only shard that reads the partition. That shard splits the records itself. Null if all shards read the partition.</summary>
     public ShardId? Reader { get; init; }
 
     public bool IsReadBy(ShardId shard) => (Reader ?? shard) == shard;

@@ -52,7 +52,7 @@ internal static class CallOutcomes
             outcomes.Route(station, batch.Module, stationEvent.Pending(batch), Outcome.Nothing, default, reason, 0, nowMs);
     }
 
-    /// <summary>Writes a dead letter, whose source is the record that asked for the call, where one did.</summary>
+    /// <summary>Writes a dead letter for a failed call. If a batch waits for the call, the source is the record that triggered the call.</summary>
     public static void Reject(Station station, ModuleConfiguration module, Trigger trigger, string why, long nowMs)
     {
         var reason = new Rejection("call-failed", $"{module.Name}: {why}");

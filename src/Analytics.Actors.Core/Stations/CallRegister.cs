@@ -18,14 +18,14 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger, TopicLoad? Cause)> pending = [];
     private readonly HashSet<CallId> running = [];
 
-    // With the place that each keeps taken.
+    // Calls whose code still runs after a timeout or cancellation, each with the queue that it blocks.
     private readonly Dictionary<CallId, (ICallOwner Owner, string Module)> stuck = [];
 
-    // Begun, and waiting for a checkpoint; the first ones for that which is under way.
+    // Calls that wait for a checkpoint to persist their attempt. The checkpoint in progress covers the first `committing` entries.
     private readonly List<ModuleCall> withheld = [];
     private int committing;
 
-    // Calls of triggers from this one on are not withheld.
+    // Triggers with this id or a higher one need no write-ahead attempt, unless they belong to an event-time window.
     private long firstTrusted = carefulCheckpoints > 0 ? long.MaxValue : 0;
     private long committed;
 
@@ -40,7 +40,6 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     /// <summary>True if attempts are persisted before calls start, because the previous owner may have crashed during calls.</summary>
     public bool IsWriteAhead => carefulCheckpoints > 0;
 
-    /// <summary>The number of the next trigger.</summary>
     public long NextTriggerId { get; set; } = 1;
 
     public int PendingCount => pending.Count;
@@ -53,32 +52,32 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
     public int RunningCount => running.Count;
 
-    /// <summary>A call waits for the next checkpoint.</summary>
+    /// <summary>True if a withheld call or the outcome of the isolated call waits for a checkpoint.</summary>
     public bool IsWaiting => withheld.Count > 0 || isolatedOutcome == IsolatedOutcome.Unsaved;
 
     /// <summary>Calls that the host has received and that have not ended.</summary>
     public int DispatchedCount => running.Count - outputs.Calls.Count - withheld.Count(call => running.Contains(call.Id));
 
-    /// <summary>A call waits until it can run alone.</summary>
+    /// <summary>True if a call waits to run in isolation and calls are allowed to start.</summary>
     public bool HasSuspect
     {
         get
         {
-            // A paused or forgotten station has given its calls up.
+            // Pausing or forgetting a station cancels its calls.
             while (suspects.TryPeek(out var next) && !pending.ContainsKey(next.Id)) suspects.Dequeue();
             return suspects.Count > 0 && !IsClosed && !IsHolding;
         }
     }
 
-    /// <summary>The isolated call has not ended, or its outcome has not been committed. Until then a crash would count against it.</summary>
+    /// <summary>True until the isolated call has ended and its outcome is committed. Until then, a crash would count against that call.</summary>
     public bool IsIsolating => isolated is not null && (running.Contains(IdOf(isolated)) || isolatedOutcome != IsolatedOutcome.None);
 
     public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(place => (place.Owner.Id, place.Module));
 
-    /// <summary>No call begins any more: the shard is being given up.</summary>
+    /// <summary>True if the shard is being released, so no further call starts.</summary>
     public bool IsClosed { get; private set; }
 
-    /// <summary>No call begins for now: what the shard has to send is to run out. What is owed is called by the next owner.</summary>
+    /// <summary>True if new calls are held back so that the shard's outbox can drain. The next owner runs the pending calls.</summary>
     public bool IsHolding { get; private set; }
 
     public long NextTrigger() => NextTriggerId++;
@@ -137,11 +136,11 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     }
 
     /// <summary>Passes the outcome of a call to its owner and returns that owner; null if the outcome is no longer needed.</summary>
-    /// <param name="releases">False for a call past its time whose code still runs: its place stays taken.</param>
+    /// <param name="releases">False for a timed-out call whose code is still running. That call keeps its queue blocked.</param>
     public ICallOwner? Returned(CallId call, CallOutcome outcome, bool releases, long nowMs)
     {
         if (call.Epoch != outputs.Epoch) return null;
-        // Its station was paused or forgotten meanwhile: nobody wants the answer, but the place is free now.
+        // The station was paused or forgotten during the call. The outcome is discarded, but the queue can be unblocked.
         if (!running.Remove(call)) return releases ? Released(call, nowMs) : null;
         if (!pending.TryGetValue(call.Trigger, out var found)) return null;
         var (owner, trigger, _) = found;
@@ -151,7 +150,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         return owner;
     }
 
-    /// <summary>The code of a call past its time has returned; the same.</summary>
+    /// <summary>Unblocks the queue of a stuck call whose code has returned. Returns the call's owner, or null if the call was not stuck.</summary>
     public ICallOwner? Released(CallId call, long nowMs)
     {
         if (!stuck.Remove(call, out var place)) return null;
@@ -159,7 +158,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         return place.Owner;
     }
 
-    /// <summary>Nobody wants the answer of a call that runs any more, but its code does: it keeps its place until it returns.</summary>
+    /// <summary>Abandons a running call. If the call was dispatched, it blocks its queue until its code returns.</summary>
     public void GiveUp(Station station, Trigger trigger)
     {
         var call = IdOf(trigger);
@@ -175,7 +174,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
 
     public void Hold() => IsHolding = true;
 
-    /// <summary>Those that run may finish; what waits for a checkpoint is left to the next owner.</summary>
+    /// <summary>Stops new calls. Running calls may finish, and calls that wait for a checkpoint are left to the next owner.</summary>
     public void Close()
     {
         IsClosed = true;
@@ -184,7 +183,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         committing = 0;
     }
 
-    /// <summary>The stations have taken back all that run.</summary>
+    /// <summary>Clears the running calls after their owners have requeued them.</summary>
     public void Interrupted()
     {
         running.Clear();
@@ -197,10 +196,10 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         if (isolatedOutcome == IsolatedOutcome.Unsaved) isolatedOutcome = IsolatedOutcome.Committing;
     }
 
-    /// <param name="isScanned">The timers of all stations are known.</param>
+    /// <param name="isScanned">True if the timers of all stations are known.</param>
     public void CheckpointCommitted(bool isScanned)
     {
-        // Those of stations that were paused or forgotten meanwhile do not begin any more.
+        // Skip the calls of stations that were paused or forgotten during the commit.
         for (var index = 0; index < committing; index++)
         {
             if (running.Contains(withheld[index].Id)) outputs.Calls.Add(withheld[index]);

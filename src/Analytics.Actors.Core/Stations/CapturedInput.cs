@@ -20,10 +20,10 @@ internal enum TopicStatus
 internal readonly record struct CapturedTopic(
     string Topic, TopicStatus Status, string Reason, double AgeSeconds, InputFragment? Fragment, TopicWindow? Window, long Version)
 {
-    /// <summary>The window has moved on since: a checkpoint must hold what it gave then.</summary>
+    /// <summary>True if no window holds this data in its current state, so a checkpoint must store the captured fragment.</summary>
     public bool IsSuperseded => Window is null ? Fragment is not null : Window.Version != Version;
 
-    /// <summary>It is the output of a module that gave no result for what the input is of: that of before.</summary>
+    /// <summary>True if the topic is the previous output of a module that returned no result for the cause of this input.</summary>
     public bool IsStale { get; init; }
 
     /// <summary>

@@ -13,7 +13,7 @@ internal sealed class GlobalWindows(WindowContexts contexts)
 
     public IReadOnlyDictionary<string, TopicWindow> All => windows;
 
-    /// <summary>The next checkpoint has something to write.</summary>
+    /// <summary>True if the next checkpoint must write a window.</summary>
     public bool IsDirty => changed.Count > 0;
 
     public TopicWindow? Find(string topic) => windows.GetValueOrDefault(topic);
@@ -30,13 +30,15 @@ internal sealed class GlobalWindows(WindowContexts contexts)
         windows[topic.Name] = TopicWindows.Load(contexts.Of(topic), state);
     }
 
-    /// <summary>The window as the takeover read it, by which stored calls had their inputs, each time anew; null where it read none.</summary>
+    /// <summary>
+    /// Returns a new copy of the window as it was loaded at takeover, to rebuild the inputs of stored calls. Returns null if no window was loaded.
+    /// </summary>
     public TopicWindow? Stored(string topic) =>
         stored.TryGetValue(topic, out var state) ? TopicWindows.Load(windows[topic].Context, state) : null;
 
     public void Touch(string topic) => changed.Add(topic);
 
-    /// <summary>False where it had nothing.</summary>
+    /// <summary>Replaces the topic's window with an empty one. Returns false if the window had no data.</summary>
     public bool Empty(TopicConfiguration topic)
     {
         if (Find(topic.Name) is not { IsEmpty: false } window) return false;
@@ -46,7 +48,7 @@ internal sealed class GlobalWindows(WindowContexts contexts)
         return true;
     }
 
-    /// <summary>What changed since the last call, for a checkpoint.</summary>
+    /// <summary>Adds the windows that have changed since the last call to a checkpoint.</summary>
     public void TakeChanged(List<EntityState> entities)
     {
         foreach (var topic in changed) entities.Add(new EntityState(EntityKind.Global, topic, windows[topic].Save()));

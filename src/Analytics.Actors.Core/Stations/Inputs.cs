@@ -82,7 +82,7 @@ internal static class Inputs
         var (topics, count) = (trigger.Pinned.Array!, 0);
         foreach (ref readonly var topic in trigger.Pinned.AsSpan())
             if (topic.Topic != output) topics[count++] = topic;
-        // The array of a trigger that was loaded from the store has no spare room.
+        // The array of a trigger that was loaded from the store has no spare capacity.
         if (count == topics.Length) Array.Resize(ref topics, count + 1);
         topics[count] = Capture(output, WindowOf(station, output), nowMs) with { IsStale = !isNew };
         trigger.Pinned = new ArraySegment<CapturedTopic>(topics, 0, count + 1);

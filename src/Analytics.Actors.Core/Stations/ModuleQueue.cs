@@ -9,39 +9,39 @@ namespace Analytics.Actors.Core.Stations;
 /// </summary>
 internal sealed class ModuleQueue(string module) : INamed
 {
-    /// <summary>Nobody waits any more for the answers of what stands behind a call past its time.</summary>
+    /// <summary>The value of <see cref="WaitUntilMs"/> after dependent modules have stopped waiting for the calls behind a stuck call.</summary>
     public const long GivenUp = long.MinValue;
 
-    // Made when they are needed: most queues of most stations are empty. Those that await outputs are among the ready ones, in their place.
+    // The lists are allocated lazily, because most queues are empty. A trigger that waits for outputs keeps its position in the ready list.
     private List<Trigger>? ready;
     private List<Trigger>? waiting;
 
     public string Name => module;
 
-    /// <summary>Triggers that still miss topics.</summary>
+    /// <summary>The number of triggers that wait for missing topics.</summary>
     public int WaitingCount => waiting?.Count ?? 0;
 
     public Trigger? Running { get; set; }
 
-    /// <summary>The code of an earlier call past its time still runs.</summary>
+    /// <summary>True if the code of an earlier call is still running after a timeout or cancellation.</summary>
     public bool IsStuck { get; set; }
 
     /// <summary>While the queue is stuck, the time in ms until which dependent modules wait for its calls, or <see cref="GivenUp"/>.</summary>
     public long WaitUntilMs { get; set; }
 
-    /// <summary>What the module gave last, where no window holds it: for people to look at.</summary>
+    /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
     public ReadOnlyMemory<byte> LastResult { get; set; }
 
     public int Count => ReadyCount + WaitingCount + (Running is null ? 0 : 1);
 
-    /// <summary>All of them, the running one first.</summary>
+    /// <summary>All triggers, with the running trigger first.</summary>
     public IEnumerable<Trigger> All => (Running is null ? [] : new[] { Running }).Concat(ready ?? []).Concat(waiting ?? []);
 
     /// <summary>Returns the trigger at a position of <see cref="All"/>.</summary>
     public Trigger this[int index] =>
         Running is not null && index-- == 0 ? Running : index < ReadyCount ? ready![index] : waiting![index - ReadyCount];
 
-    /// <summary>The newest trigger whose call has not begun: the one that a coalescing module goes on with.</summary>
+    /// <summary>The newest trigger whose call has not started. A coalescing module reuses this trigger.</summary>
     public Trigger? Latest => ReadyCount > 0 && ready![^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 
     /// <summary>
@@ -51,8 +51,8 @@ internal sealed class ModuleQueue(string module) : INamed
 
     private int ReadyCount => ready?.Count ?? 0;
 
-    /// <summary>When something of it is due, ms; null: nothing is.</summary>
-    /// <param name="begins">Calls begin.</param>
+    /// <summary>Returns when the queue's next timer is due, in ms; null if there is none.</summary>
+    /// <param name="begins">True if calls are allowed to start.</param>
     public long? NextDueMs(bool begins)
     {
         long? due = null;
@@ -73,7 +73,7 @@ internal sealed class ModuleQueue(string module) : INamed
 
     public void RemoveWaiting(int index) => waiting!.RemoveAt(index);
 
-    /// <summary>A failed attempt goes first again: triggers are answered in order.</summary>
+    /// <summary>Returns a trigger to the front of the queue, because outcomes are reported in trigger order.</summary>
     public void PutBack(Trigger trigger) => (ready ??= []).Insert(0, trigger);
 
     public void Remove(Trigger trigger)
@@ -81,7 +81,7 @@ internal sealed class ModuleQueue(string module) : INamed
         if (ready?.Remove(trigger) != true) waiting?.Remove(trigger);
     }
 
-    /// <summary>The next trigger whose call may begin now; it becomes the running one.</summary>
+    /// <summary>Marks the next trigger as running and returns it. Returns null if no call may start yet.</summary>
     public Trigger? TakeNext(long nowMs)
     {
         if (Running is not null || IsStuck || ReadyCount == 0 || ready![0].Captured is null || ready[0].RetryDueMs > nowMs || ready[0].AwaitsIsolation)

@@ -57,7 +57,7 @@ internal sealed class StationContext
     /// <summary>True if the pipeline has a lookup or an OCPP view, so that an actor can be a device.</summary>
     public bool HasDevices { get; }
 
-    /// <summary>Enabled modules by name.</summary>
+    /// <summary>The enabled modules by name.</summary>
     public Dictionary<string, ModuleConfiguration> Modules { get; }
     public IReadOnlyList<ModuleConfiguration> IntervalModules { get; }
 
@@ -66,7 +66,7 @@ internal sealed class StationContext
 
     public ShardScores Scores { get; }
 
-    /// <summary>The modules that are called for spans of event time.</summary>
+    /// <summary>The modules that event-time windows trigger.</summary>
     internal SpanModule[] SpanModules { get; }
 
     /// <summary>Locates the field in which stations report their time zone; null if none is configured.</summary>
@@ -87,7 +87,7 @@ internal sealed class StationContext
         return plan;
     }
 
-    /// <summary>The topic in whose windows the answers of a module go at once; null: in none, or nobody here reads them.</summary>
+    /// <summary>Returns the output topic whose window receives the module's results directly in the station; null if no module reads them locally.</summary>
     public TopicConfiguration? OutputOf(ModuleConfiguration module) =>
         Pipeline.Plans.ReadersOf(module.OutputTopic).IsEmpty ? null : Pipeline.Topics[module.OutputTopic];
 

@@ -12,10 +12,10 @@ internal readonly record struct StationEvent(
     SourcePartition Source, EventOffset Place, long TimestampMs, ReadOnlyMemory<ReadOnlyMemory<byte>> Items, ReadOnlyMemory<BatchReference> Batches,
     ReadOnlyMemory<int> ItemIndexes, ReplayedFrom? Replay)
 {
-    /// <summary>The record's key alone names the station.</summary>
+    /// <summary>True if the station id comes only from the record's key.</summary>
     public bool IsOfKey { get; init; }
 
-    /// <summary>The trace context of its record; null: none.</summary>
+    /// <summary>The trace context of the record; null if it has none.</summary>
     public string? TraceParent { get; init; }
 
     /// <summary>The record is read again after an operator set the position back.</summary>

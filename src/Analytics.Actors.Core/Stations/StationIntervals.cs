@@ -39,7 +39,7 @@ internal struct StationIntervals
     public void Start(Station station, bool isWarm, long nowMs)
     {
         if (IsSuspended && !isWarm) intervals.Clear();
-        // All of them start with the first part, and a recovery drops those that are no more: as many are the same ones.
+        // The first station event starts all timers, and recovery removes obsolete ones. Equal counts therefore mean that no timer is missing.
         if (intervals.Count == station.Context.IntervalModules.Count) return;
         var suspends = isWarm && (intervals.Count == 0 || IsSuspended);
         foreach (var module in station.Context.IntervalModules)
@@ -59,13 +59,13 @@ internal struct StationIntervals
             context.Outputs.Raise(new TimerFired(context.Outputs.Shard, "interval", station.Id));
             intervals.Set(new Interval(module, nowMs + length));
             station.CoreIsDirty = true;
-            // A call of an earlier interval that has not begun yet serves this one too: else they would pile up behind a stuck one.
+            // A call from an earlier interval that has not started also serves this interval. Otherwise calls would pile up behind a stuck call.
             if (station.Calls.Of(module).Latest is { Batches.Count: 0 }) continue;
             station.Calls.Begin(station, context.PlanOf(configuration), [], [], nowMs, nowMs);
         }
     }
 
-    /// <summary>No interval is due later than its own length from now, also after the clock was set back.</summary>
+    /// <summary>Limits each timer to one interval from the current time, in case the clock was set back.</summary>
     public void LimitTimers(Station station, long nowMs)
     {
         foreach (var (name, dueMs) in intervals.All)
@@ -77,7 +77,7 @@ internal struct StationIntervals
         }
     }
 
-    /// <summary>After recovery: a timer that nothing acts on would come due for ever.</summary>
+    /// <summary>Removes the timers of modules that have no interval after recovery. Such a timer would stay due forever.</summary>
     public void Resume(Station station)
     {
         foreach (var (name, _) in intervals.All)

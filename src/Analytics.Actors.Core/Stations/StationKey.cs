@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Stations;
 /// <summary>A station id stored inline as UTF-8, so a comparison reads no other memory. Unusually long ids are compared as strings.</summary>
 internal readonly struct StationKey
 {
-    // Digits of any platform, and a UUID with its hyphens.
+    // Fits the numeric ids of any platform, and a UUID with hyphens.
     private const int BytesMax = 36;
 
     private readonly InlineBytes bytes;
@@ -19,8 +19,8 @@ internal readonly struct StationKey
         length = (byte)Encoding.UTF8.GetBytes(id, bytes);
     }
 
-    /// <summary>Whether these bytes are the id.</summary>
-    /// <param name="text">The same id as text.</param>
+    /// <summary>Returns true if the UTF-8 bytes equal this station id.</summary>
+    /// <param name="text">This key's id as a string, used if the id is too long to store inline.</param>
     public bool Is(ReadOnlySpan<byte> id, string text) =>
         length > 0 ? id.SequenceEqual(((ReadOnlySpan<byte>)bytes)[..length]) : Utf8Names.Comparer.Equals(id, text);
 

@@ -5,13 +5,13 @@ internal sealed class StationTimer(string station)
 {
     public string Station => station;
 
-    /// <summary>When it is due, ms; null: never.</summary>
+    /// <summary>The due time, in ms; null if the timer is not set.</summary>
     public long? DueMs { get; set; }
 
-    /// <summary>Its earliest entry in the queue, ms; null: it has none.</summary>
+    /// <summary>The time of the timer's earliest queue entry, in ms; null if it has no entry.</summary>
     public long? QueuedMs { get; set; }
 
-    /// <summary>The entry that it had before one that is earlier, ms: the next one when that has come.</summary>
+    /// <summary>The time of a later queue entry, in ms, left from before the timer moved earlier. It is reused after the earlier entry is dequeued.</summary>
     public long? LaterMs { get; set; }
 }
 
@@ -23,13 +23,12 @@ internal sealed class StationTimers
     private readonly Dictionary<string, StationTimer> timers = new(StringComparer.Ordinal);
     private readonly PriorityQueue<StationTimer, long> queue = new();
 
-    /// <summary>Nothing is due before, ms; null: nothing ever.</summary>
+    /// <summary>A lower bound for the next due time, in ms; null if the queue is empty.</summary>
     public long? NextDueMs => queue.TryPeek(out _, out var dueMs) ? dueMs : null;
 
-    /// <summary>Entries in the queue: about as many as there are timers.</summary>
+    /// <summary>The number of queue entries, which stays close to the number of timers.</summary>
     public int QueuedCount => queue.Count;
 
-    /// <summary>The timer of a station, if it has one.</summary>
     public StationTimer? Find(string station) => timers.GetValueOrDefault(station);
 
     public StationTimer Of(string station) => Find(station) ?? new StationTimer(station);
@@ -55,13 +54,13 @@ internal sealed class StationTimers
         }
     }
 
-    /// <summary>The next station whose time has come, which then has no timer any more; null: no more.</summary>
+    /// <summary>Returns the next station whose timer is due, and clears that timer. Returns null if no timer is due.</summary>
     public string? TakeDue(long nowMs)
     {
         while (queue.TryPeek(out var timer, out var queuedMs) && queuedMs <= nowMs)
         {
             queue.Dequeue();
-            // One that moved to earlier has a later entry too.
+            // Skip an obsolete entry, left by a timer that moved earlier.
             if (timer.QueuedMs != queuedMs) continue;
             (timer.QueuedMs, timer.LaterMs) = (timer.LaterMs, null);
             if (timer.DueMs is { } dueMs && dueMs > nowMs)

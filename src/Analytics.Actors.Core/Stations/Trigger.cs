@@ -15,7 +15,7 @@ internal sealed class Trigger(long id, string module)
     private SmallList<Trigger> dependents;
     private List<long>? awaits;
 
-    /// <summary>The shard's number of this trigger; never used twice.</summary>
+    /// <summary>The trigger's id, which is unique in its shard and never reused.</summary>
     public long Id { get; } = id;
 
     public string Module { get; } = module;
@@ -24,11 +24,12 @@ internal sealed class Trigger(long id, string module)
     public ref readonly SmallList<PendingBatch> Batches => ref batches;
 
     /// <summary>
-    /// The triggers of modules that it depends on, in the same station, whose answers it waits for. What it has of other topics is pinned meanwhile.
+    /// The ids of the triggers in the same station whose outcomes this trigger waits for. They belong to the modules that it depends on. The data of its
+    /// other topics is pinned while it waits.
     /// </summary>
     public List<long> Awaits => awaits ??= [];
 
-    /// <summary>There are such.</summary>
+    /// <summary>True if the trigger waits for the outcome of a dependency.</summary>
     public bool IsAwaiting => awaits?.Count > 0;
 
     /// <summary>The triggers that wait or have waited for this outcome. A queue can be too long to search for each outcome.</summary>
@@ -49,34 +50,34 @@ internal sealed class Trigger(long id, string module)
     /// </summary>
     public long RecordMs { get; set; }
 
-    /// <summary>Calls begun so far.</summary>
+    /// <summary>The number of attempts started.</summary>
     public int Attempts { get; set; }
 
-    /// <summary>When the last of them began, ms; 0 where another owner began it.</summary>
+    /// <summary>The start time of the latest attempt, in ms; 0 if a previous owner started it.</summary>
     public long BeganMs { get; set; }
 
-    /// <summary>Those of them that came back with an error.</summary>
+    /// <summary>The number of attempts that returned an error.</summary>
     public int Failures { get; set; }
 
     /// <summary>After recovery, the number of attempts during which the process crashed.</summary>
     public int Crashes => Attempts - Failures;
 
-    /// <summary>Its last attempt waits until no other call runs on the node.</summary>
+    /// <summary>True if the last attempt waits until no other call runs on the node.</summary>
     public bool AwaitsIsolation { get; set; }
 
-    /// <summary>When the trigger still waits for missing topics: the time at which it is called without them, ms.</summary>
+    /// <summary>The time at which the call starts without its missing topics, in ms; null if it does not wait for topics.</summary>
     public long? IncompleteDueMs { get; set; }
 
-    /// <summary>After a failed attempt: not before this time, ms.</summary>
+    /// <summary>The earliest time for a retry after a failed attempt, in ms.</summary>
     public long RetryDueMs { get; set; }
 
-    /// <summary>The input as it was when the trigger was complete; null while it waits.</summary>
+    /// <summary>The input snapshot, taken when the trigger became ready; null while the trigger waits for topics or outputs.</summary>
     public CapturedInput? Captured { get; set; }
 
     /// <summary>
-    /// The topics whose data is fixed before the input is captured: a closed second of orders, the entries of an event-time window, or all topics
-    /// while the trigger waits for outputs. Triggers of one cause may share the array. A trigger that waits for outputs owns its array, which has
-    /// room for those outputs and is changed in place.
+    /// The topics whose data is fixed before the input is captured: a closed second of charging orders, the entries of an event-time window, or all topics
+    /// while the trigger waits for outputs. Triggers of one cause may share the array. A trigger that waits for outputs owns its array, which has capacity
+    /// for those outputs and is changed in place.
     /// </summary>
     public ArraySegment<CapturedTopic> Pinned { get; set; } = ArraySegment<CapturedTopic>.Empty;
 
@@ -86,7 +87,7 @@ internal sealed class Trigger(long id, string module)
     /// </summary>
     public EventSpan? Span { get; init; }
 
-    /// <summary>Of the records that have asked for it. Those for which no batch waits are not stored.</summary>
+    /// <summary>The trace contexts of the records that triggered the call. A context is persisted only if a batch waits for its record.</summary>
     public TraceParents Traces => traces;
 
     /// <summary>Adds a batch that waits for the outcome.</summary>

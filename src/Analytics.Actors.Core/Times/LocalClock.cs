@@ -23,7 +23,7 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     // Zones are cached because a zone has many transitions, and every station that names it looks it up.
     private static readonly ConcurrentDictionary<string, LocalClock> Cache = new(StringComparer.Ordinal);
 
-    // Each offset counts from the time at its place on, the first one before all others.
+    // Each offset applies from the time at the same index. The first offset applies to all earlier times.
     private readonly long[] fromMs;
     private readonly long[] offsetsMs;
 
@@ -38,13 +38,13 @@ internal sealed class LocalClock : IEquatable<LocalClock>
 
     public static LocalClock Utc { get; } = Of(TimeSpan.Zero);
 
-    /// <summary>An offset as <c>08:00:00</c>, or the zone's name in the database. Stored with the rules by which records are taken apart.</summary>
+    /// <summary>An offset such as <c>08:00:00</c>, or the zone's IANA name. The name is persisted as part of the routing rules.</summary>
     public string Name { get; }
 
-    /// <summary>It is never put forward or back.</summary>
+    /// <summary>True if the UTC offset never changes.</summary>
     public bool IsFixed => offsetsMs.Length == 1;
 
-    /// <summary>All by which it is put forward or back is a multiple of this, ms; 0 where it never is.</summary>
+    /// <summary>The greatest common divisor of the zone's offset changes in milliseconds, or 0 if there are none.</summary>
     public long ShiftMs { get; }
 
     /// <summary>The UTC offset at the start of the year 2000. Later offsets differ from it by multiples of <see cref="ShiftMs"/>.</summary>
@@ -52,7 +52,7 @@ internal sealed class LocalClock : IEquatable<LocalClock>
 
     public static LocalClock Of(TimeSpan offset) => new(offset.ToString("c", CultureInfo.InvariantCulture), [long.MinValue], [(long)offset.TotalMilliseconds]);
 
-    /// <summary>Reads <see cref="Form"/>; also Windows' names of zones. Letter case does not matter.</summary>
+    /// <summary>Parses a time zone as described by <see cref="Form"/>, or a Windows time zone name. Names are case-insensitive.</summary>
     public static bool TryParse(string text, out LocalClock clock)
     {
         clock = Utc;
@@ -77,7 +77,7 @@ internal sealed class LocalClock : IEquatable<LocalClock>
             zone.Id,
             [long.MinValue, .. intervals.Skip(1).Select(interval => interval.Start.ToUnixTimeMilliseconds())],
             [.. intervals.Select(interval => (long)interval.WallOffset.Milliseconds)]);
-        // There are as many names as zones, but as many spellings as letters allow.
+        // The cache is bounded, because a zone name has very many spellings in mixed case.
         if (Cache.Count < 2_000) Cache[text] = clock;
         return true;
     }
@@ -85,7 +85,7 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     /// <summary>The names of all zones.</summary>
     public static IEnumerable<string> Zones => DateTimeZoneProviders.Tzdb.Ids;
 
-    /// <summary>What it shows is so much ahead of UTC.</summary>
+    /// <summary>Returns the UTC offset at a time, in milliseconds.</summary>
     public long OffsetAt(long utcMs)
     {
         if (offsetsMs.Length == 1) return offsetsMs[0];
@@ -112,8 +112,8 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     }
 
     /// <summary>
-    /// Start of the period that a time falls into, ms since 1970 UTC. Periods are laid out by the calendar: a day begins at midnight, also where it
-    /// has 23 or 25 hours. A period during which the clock is put back by more than its own length begins anew there.
+    /// Returns the start of the period that contains a time, in Unix milliseconds. Periods follow the calendar, so a day starts at midnight even if it has
+    /// 23 or 25 hours. If the clock is set back by more than the period's length, the period starts again at that point.
     /// </summary>
     public long StartOfPeriod(long utcMs, long lengthMs)
     {
@@ -122,7 +122,7 @@ internal sealed class LocalClock : IEquatable<LocalClock>
         return offsetsMs.Length == 1 ? shown - offset : shown - OffsetAt(shown - offset);
     }
 
-    /// <summary>Where the period that begins at this time ends, and the next one begins.</summary>
+    /// <summary>Returns the end of the period that starts at this time, which is also the start of the next period.</summary>
     public long EndOfPeriod(long startMs, long lengthMs)
     {
         var next = StartOfPeriod(startMs + lengthMs, lengthMs);

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Times;
 /// <param name="WithT">True if a T separates the date from the time of day.</param>
 internal readonly record struct ParsedTime(long Ms, bool IsUtc, bool WithT)
 {
-    /// <summary>It is written as 24:00, as only those do who name an hour by its end.</summary>
+    /// <summary>True if the time is written as 24:00, which shows that the producer labels each hour by its end.</summary>
     public bool IsEndOfDay { get; init; }
 
     /// <summary>Converts the time to Unix milliseconds. An ambiguous local time maps to its first occurrence.</summary>

@@ -13,10 +13,10 @@ internal sealed record PeriodAxis(LocalClock Clock, long PeriodMs)
 
     private PeriodAxis(LocalClock clock, long periodMs, long? offsetMs) : this(clock, periodMs) => this.offsetMs = offsetMs;
 
-    /// <summary>The place of a time, ms.</summary>
+    /// <summary>Converts Unix milliseconds to an axis position in milliseconds.</summary>
     public long Of(long utcMs) => utcMs + (offsetMs ?? Clock.OffsetAt(utcMs));
 
-    /// <summary>The time of a place; of an hour that the clock shows twice the first one, where the axis is what it shows.</summary>
+    /// <summary>Converts an axis position to Unix milliseconds. On a local-time axis, an ambiguous time maps to its first occurrence.</summary>
     public long UtcMs(long axisMs) => offsetMs is { } offset ? axisMs - offset : Clock.ToUtcMs(axisMs);
 
     /// <summary>Converts an axis position to local time, in milliseconds since 1970-01-01 00:00 local time.</summary>

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Windows;
 /// <summary>Compares and stores device codes as text, whether an item writes them as strings (<c>"H1"</c>) or as numbers (<c>17</c>).</summary>
 internal static class DeviceCode
 {
-    /// <summary>Orders codes as texts. What is written plainly in ASCII need not become one for that.</summary>
+    /// <summary>Compares codes as strings. Plain ASCII codes are compared without decoding.</summary>
     public static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
         if (left.SequenceEqual(right)) return 0;
@@ -19,7 +19,7 @@ internal static class DeviceCode
         return leftText.SequenceCompareTo(rightText);
     }
 
-    /// <summary>Writes the code as a text.</summary>
+    /// <summary>Writes the code as a string.</summary>
     public static void Save(ReadOnlySpan<byte> code, int field, StateWriter state)
     {
         Span<char> text = stackalloc char[StationIds.BytesMax];

@@ -10,12 +10,12 @@ namespace Analytics.Actors.Core.Windows;
 internal struct NamedItems<T> : IReadOnlyDictionary<string, T>
     where T : INamed
 {
-    // With their names: to look for one touches no other.
+    // Each name is stored beside its item, so a lookup does not dereference the other items.
     private Named[]? items;
 
     public readonly int Count => items?.Length ?? 0;
 
-    /// <summary>The items themselves, in the order in which they came.</summary>
+    /// <summary>The items in insertion order.</summary>
     public readonly ItemList All => new(items);
 
     public readonly T this[string name] => TryGetValue(name, out var item) ? item : throw new KeyNotFoundException($"Item \"{name}\" was not found.");
@@ -36,16 +36,16 @@ internal struct NamedItems<T> : IReadOnlyDictionary<string, T>
         return index >= 0;
     }
 
-    /// <summary>Asks memory for where they stand.</summary>
+    /// <summary>Prefetches the item array into the CPU cache.</summary>
     internal readonly void Prefetch()
     {
         if (items is { } held) Core.Prefetch.Object(held, 2 * 64);
     }
 
-    /// <summary>The one that came first, if there is any.</summary>
+    /// <summary>The first item in insertion order; the default value if the map is empty.</summary>
     internal readonly T? First => items is { } held ? held[0].Item : default;
 
-    /// <summary>Adds the item, or puts it into the place of the one of its name.</summary>
+    /// <summary>Adds the item, or replaces the item with the same name in its position.</summary>
     internal void Set(T item)
     {
         var index = IndexOf(item.Name);
@@ -69,7 +69,7 @@ internal struct NamedItems<T> : IReadOnlyDictionary<string, T>
 
     private readonly int IndexOf(string name)
     {
-        // Names come from the configuration: mostly it is the very same text.
+        // Names come from the configuration, so they are usually the same string instance.
         var held = items.AsSpan();
         for (var index = 0; index < held.Length; index++)
             if (ReferenceEquals(held[index].Name, name)) return index;

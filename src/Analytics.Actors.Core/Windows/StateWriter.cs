@@ -18,10 +18,10 @@ internal sealed class StateWriter
     private byte[] buffer = [];
     private int start;
 
-    /// <summary>Bytes written so far.</summary>
+    /// <summary>The number of bytes written so far.</summary>
     public int Length => buffer.Length - start;
 
-    /// <summary>Room for bytes in front of all others, to be filled by the caller.</summary>
+    /// <summary>Reserves space before all written bytes. The caller must fill it.</summary>
     public Span<byte> Reserve(int length)
     {
         if (start < length) Grow(length);
@@ -29,7 +29,7 @@ internal sealed class StateWriter
         return buffer.AsSpan(start, length);
     }
 
-    /// <summary>Bytes as they are: fields that are written already.</summary>
+    /// <summary>Writes bytes unchanged, such as fields that are already encoded.</summary>
     public void Raw(ReadOnlySpan<byte> bytes) => bytes.CopyTo(Reserve(bytes.Length));
 
     public void Varint(ulong value)
@@ -39,10 +39,10 @@ internal sealed class StateWriter
         digits[^1] = (byte)value;
     }
 
-    /// <summary>An element of a packed list of sint64.</summary>
+    /// <summary>Writes an element of a packed sint64 list.</summary>
     public void Signed(long value) => Varint((ulong)((value << 1) ^ (value >> 63)));
 
-    /// <summary>A number, boolean or time; 0 is what a missing one means.</summary>
+    /// <summary>Writes a number, boolean or time unless it is 0, which is the protobuf default.</summary>
     public void Number(int field, long value)
     {
         if (value != 0) OptionalNumber(field, value);
@@ -74,13 +74,13 @@ internal sealed class StateWriter
         Tag(field, WireFormat.WireType.Varint);
     }
 
-    /// <summary>Bytes, if there are any.</summary>
+    /// <summary>Writes a bytes field unless it is empty.</summary>
     public void Bytes(int field, ReadOnlySpan<byte> bytes)
     {
         if (!bytes.IsEmpty) Element(field, bytes);
     }
 
-    /// <summary>An element of a repeated field.</summary>
+    /// <summary>Writes an element of a repeated field, even if it is empty.</summary>
     public void Element(int field, ReadOnlySpan<byte> bytes)
     {
         var mark = Length;
@@ -101,14 +101,17 @@ internal sealed class StateWriter
         Close(field, mark);
     }
 
-    /// <summary>What was written since <see cref="Length"/> was <paramref name="mark"/> is the message, bytes or packed list of a field.</summary>
+    /// <summary>
+    /// Writes the length and tag of a message, bytes or packed field. Its content is everything written since <see cref="Length"/> was
+    /// <paramref name="mark"/>.
+    /// </summary>
     public void Close(int field, int mark)
     {
         Varint((uint)(Length - mark));
         Tag(field, WireFormat.WireType.LengthDelimited);
     }
 
-    /// <summary>What was written; the writer is empty then.</summary>
+    /// <summary>Returns the written bytes and resets the writer.</summary>
     public byte[] Take()
     {
         var bytes = buffer.AsSpan(start).ToArray();

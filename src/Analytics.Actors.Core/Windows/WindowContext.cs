@@ -27,36 +27,38 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     public TopicConfiguration Topic => topic;
     public WindowPlan Plan { get; } = WindowPlan.For(topic);
 
-    /// <summary>Times of the items that are being applied.</summary>
+    /// <summary>The validator for the times of the items that are being applied.</summary>
     public EventTimeValidator Times { get; } = new(clock, topic.TtlMs, aheadMaxMs);
 
-    /// <summary>The topic's clock.</summary>
+    /// <summary>The topic's time zone.</summary>
     public LocalClock Clock => clock;
 
-    /// <summary>The axis of a grid's periods, by the clock that counts now.</summary>
+    /// <summary>The axis of a grid's periods, in the time zone of the current station event.</summary>
     public PeriodAxis Axis => axis is not null && axis.Clock.Equals(Times.Clock) ? axis : axis = new PeriodAxis(Times.Clock, GridColumns.PeriodOf(topic));
 
     public ItemPool Pool => pool;
 
-    /// <summary>What gathers the topic's entries for spans of event time.</summary>
+    /// <summary>The configurations of the event-time windows that collect the topic's entries.</summary>
     public TopicConfiguration[] Spans { get; init; } = [];
 
-    /// <summary>Of what gathers entries for spans: the context of those of one span.</summary>
+    /// <summary>The context for the entries within one span. It applies only to the context of an event-time window.</summary>
     public WindowContext SpanEntries => spanEntries ??= new WindowContext(OfSpan(topic), clock, aheadMaxMs, pool, Writer) { Cursor = Cursor };
 
     /// <summary>The modules that a record of the topic triggers, directly or through the outputs of other modules.</summary>
     public ExecutionPlan ExecutionPlan { get; init; } = ExecutionPlan.None;
 
-    /// <summary>For the state of a window while it is saved.</summary>
+    /// <summary>The writer that serializes window state.</summary>
     public StateWriter Writer { get; } = writer;
 
-    /// <summary>For the rows of a grid's part while it is applied: empty, and to be cleared behind it.</summary>
+    /// <summary>The row buffer for applying a station event to a grid. The caller must clear it after use.</summary>
     public GridRows Rows => rows ??= new GridRows(Plan);
 
-    /// <summary>Of each series of a grid the largest number that a station had since the shard began here, but for what looked like another unit.</summary>
+    /// <summary>
+    /// The largest value of each grid series across all stations since the shard started on this node. Values that suggest another unit are excluded.
+    /// </summary>
     public double[] Largest => largest ??= new double[Plan.Series.Length + Plan.RowSeries.Length];
 
-    /// <summary>What helps where a row names a key twice, and where several rows of one time do: looked for once, see <see cref="GridAdvice"/>.</summary>
+    /// <summary>The cached advice for duplicate keys (index 0) and for repeated row times (index 1). See <see cref="GridAdvice"/>.</summary>
     public string?[] KeysAdvice { get; } = new string?[2];
 
     /// <summary>The values of <see cref="GridWindow.MissingSeries"/> that have been reported since the shard started on this node.</summary>
@@ -83,10 +85,10 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     /// <summary>Sets <see cref="FastReader"/> for a span window and for the windows of its spans.</summary>
     public void ShareFastReader(FastItemReader? reader) => FastReader = SpanEntries.FastReader = reader;
 
-    /// <summary>Where the members of an item stand that the plan looks for; false where it is no object.</summary>
+    /// <summary>Locates the plan's fields in an item. Returns false if the item is not an object.</summary>
     public bool TryLocate(ReadOnlySpan<byte> item, Span<JsonSlice> found) => FastReader?.TryLocate(item, found) == true || Plan.Locator.TryLocate(item, found);
 
-    // All entries of the span count, however many the topic's own window would keep.
+    // A span keeps all of its entries, regardless of the size of the topic's own window.
     private static TopicConfiguration OfSpan(TopicConfiguration topic) => topic with
     {
         Name = PipelineRules.ParseSpanName(topic.Name).Topic,
@@ -96,7 +98,7 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
 
     private const int EntriesOfSpanMax = 1_000_000;
 
-    /// <summary>Whether the values have the types that are due; a number that does not count is noticed.</summary>
+    /// <summary>Checks that the values have their declared types. A number that is out of range causes a warning.</summary>
     public Rejection? CheckFields(ReadOnlySpan<byte> item, ReadOnlySpan<JsonSlice> found)
     {
         if (!Plan.ChecksFields) return null;

@@ -51,7 +51,7 @@ internal sealed class WindowPlan
         var rowSeries = (topic.Shape == ShapeKind.Grid ? topic.Grid?.RowSeries ?? [] : [])
             .Select(field => (Field: field, Path: Add(paths, field.Source))).ToList();
 
-        // The objects that lists and series lie in: where one is something else, they are not merely absent.
+        // The parent objects of keys and series. A parent of another type is an error and must not be treated as absent fields.
         var headPaths = series.Concat(rowSeries).Select(pair => pair.Field.Source).Append(keysPath ?? "").SelectMany(HeadsOf).Distinct().ToList();
         var headsFrom = paths.Count;
         paths.AddRange(headPaths);
@@ -95,7 +95,7 @@ internal sealed class WindowPlan
     /// </summary>
     public int KeysMax => (int)Math.Max(1_000, 10_000_000 / ((long)Topic.Window * Math.Max(1, Series.Length)));
 
-    /// <summary>The member that says what a station's grid carries, in kW.</summary>
+    /// <summary>The name of the field that holds a station's grid capacity, in kW.</summary>
     public const string Capacity = "gridCapacity";
 
     /// <summary>True if the topic's inputs have the field <see cref="Capacity"/>.</summary>
@@ -111,18 +111,18 @@ internal sealed class WindowPlan
     /// <summary>Locates the fields of an item.</summary>
     public FieldLocator Locator { get; }
 
-    /// <summary>Finds the members of <see cref="Fields"/>: in an item, or in an element of a columns list.</summary>
+    /// <summary>Locates <see cref="Fields"/> in an item, or in an element of a columns list.</summary>
     public FieldLocator Elements { get; }
     public int TimeSlot { get; }
     public int DeviceSlot { get; }
 
-    /// <summary>Between which times a tariff is valid.</summary>
+    /// <summary>The slot of the start of a tariff's validity period.</summary>
     public int FromSlot { get; }
     public int UntilSlot { get; }
     public int ColumnsSlot { get; }
     public int KeysSlot { get; }
 
-    /// <summary>What stands in front of the keys.</summary>
+    /// <summary>The slots of the fields that are prefixed to each key.</summary>
     public int[] KeyPartSlots { get; }
     public FieldPlan[] Fields { get; }
 
@@ -135,16 +135,16 @@ internal sealed class WindowPlan
     public byte[] TariffPrefix { get; }
     public FieldLocator? TariffParent { get; }
 
-    /// <summary>Lists with one value per key.</summary>
+    /// <summary>The keyed series, which are lists with one value per key.</summary>
     public FieldPlan[] Series { get; }
     public FieldPlan[] RowSeries { get; }
 
     public SeriesHints Hints { get; }
 
-    /// <summary>Not all numbers of its series count as they are.</summary>
+    /// <summary>True if any series has rules that adjust or discard numbers.</summary>
     public bool HasNumberRules { get; }
 
-    /// <summary>A computed index belongs to lists of one length: payloads whose lists differ are rejected.</summary>
+    /// <summary>True if a field is a computed index. All lists of a payload must then have the same length.</summary>
     public bool ListsToCompare { get; }
     public bool ChecksFields { get; }
 
@@ -154,7 +154,7 @@ internal sealed class WindowPlan
     /// <summary>The name and slot of each selected field, if an item can be reduced to these fields. Empty if the whole item is needed.</summary>
     public (byte[] QuotedName, int Slot)[] ProjectedFields { get; }
 
-    /// <summary>A field lies in an object of the item, which may have been sent as text.</summary>
+    /// <summary>True if a field is inside a nested object, which may have been sent as a JSON string.</summary>
     public bool HasNestedFields { get; }
 
     /// <summary>The schema of an item, for lenient parsing.</summary>
@@ -162,12 +162,12 @@ internal sealed class WindowPlan
 
     public static WindowPlan For(TopicConfiguration topic) => Plans.GetValue(topic, static topic => new WindowPlan(topic));
 
-    /// <summary>The topic reads this field of the elements of its columns list.</summary>
+    /// <summary>Returns true if the topic reads this field from the elements of its columns list.</summary>
     public bool ReadsElementField(string name) =>
         Fields.Length == 0 || Fields.Select(field => ReadFields.FirstName(field.Source)).Contains(name.Trim(), StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Checks kinds of fields, and lengths of lists that belong together; null where all is well.</summary>
-    /// <param name="isDayFirst">What dates beside it tell: see <see cref="EventTime.IsDayFirst"/>.</param>
+    /// <summary>Checks the field types and the lengths of related lists. Returns null if the item is valid.</summary>
+    /// <param name="isDayFirst">The date order that neighbouring dates imply. See <see cref="EventTime.IsDayFirst"/>.</param>
     public Rejection? CheckFields(ReadOnlySpan<byte> json, ReadOnlySpan<JsonSlice> found, bool? isDayFirst = null)
     {
         foreach (var field in Fields)
@@ -195,7 +195,7 @@ internal sealed class WindowPlan
         foreach (var series in Series.Concat(RowSeries))
         {
             Note(found[series.Slot]);
-            // An absent member says what its default says.
+            // An absent field with a default counts as a value.
             if (Topic.Shape == ShapeKind.Grid && series.Default is not null && !found[series.Slot].IsPresent) return null;
         }
 
@@ -206,7 +206,7 @@ internal sealed class WindowPlan
         void Note(JsonSlice slice) => (isPresent, hasValue) = (isPresent || slice.IsPresent, hasValue || slice.HasValue);
     }
 
-    /// <summary>The same of a tariff: an item without any position and any field but its station's.</summary>
+    /// <summary>Rejects a tariff item that has no position and no field other than the station id.</summary>
     public Rejection? CheckTariff(ReadOnlySpan<JsonSlice> found)
     {
         foreach (var slot in TariffSlots)
@@ -221,7 +221,7 @@ internal sealed class WindowPlan
         new("no-values", "The item has none of the expected fields: "
             + $"{string.Join(", ", (hasKeys || KeysSlot < 0 ? [] : new[] { Topic.Grid?.Keys ?? Topic.Aligned!.Keys }).Concat(members))}.");
 
-    /// <param name="value">As it is written; empty where it says no more.</param>
+    /// <param name="value">The JSON value to show in the message, or empty to omit it.</param>
     public static Rejection WrongType(string member, JsonTokenType found, FieldType due, ReadOnlySpan<byte> value = default) =>
         new("wrong-type", $"{member} is {JsonText.KindName(found)}, but {Name(due)} is expected.{(value.IsEmpty ? "" : " Value: ")}{JsonText.Display(value)}");
 

@@ -19,12 +19,12 @@ internal sealed class BootstrapProxy : IDisposable
         _ = AcceptAsync();
     }
 
-    /// <summary>host:port.</summary>
+    /// <summary>The proxy's address as host:port.</summary>
     public string Address => listener.LocalEndpoint.ToString()!;
 
-    /// <param name="port">0: any that is free.</param>
-    /// <param name="bootstrapServers">Of the broker; the first one is taken.</param>
-    /// <returns>Null where another program has the port.</returns>
+    /// <param name="port">The port to listen on, or 0 for any free port.</param>
+    /// <param name="bootstrapServers">The addresses of the embedded broker. The proxy uses the first one.</param>
+    /// <returns>Null if the port is in use.</returns>
     public static BootstrapProxy? Open(int port, string bootstrapServers)
     {
         var listener = new TcpListener(IPAddress.Loopback, port);
@@ -57,7 +57,7 @@ internal sealed class BootstrapProxy : IDisposable
         }
         catch (Exception end) when (end is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // Nobody comes in any more.
+            // The listener has been closed.
         }
     }
 
@@ -70,12 +70,12 @@ internal sealed class BootstrapProxy : IDisposable
             {
                 await onward.ConnectAsync(broker, cancellation).ConfigureAwait(false);
                 var (near, far) = (client.GetStream(), onward.GetStream());
-                // Either side ends both.
+                // When either side closes its connection, both are closed.
                 await Task.WhenAny(near.CopyToAsync(far, cancellation), far.CopyToAsync(near, cancellation)).ConfigureAwait(false);
             }
             catch (Exception end) when (end is OperationCanceledException or IOException or SocketException)
             {
-                // The client finds its connection closed, as with any broker that goes.
+                // The client sees a closed connection, as it would after any broker failure.
             }
         }
     }

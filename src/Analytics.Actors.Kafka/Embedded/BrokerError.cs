@@ -3,10 +3,10 @@ namespace Analytics.Actors.Kafka.Embedded;
 /// <summary>Kafka protocol error codes that are useful to inject into an embedded broker. Any other code can be cast to this type.</summary>
 internal enum BrokerError
 {
-    /// <summary>No answer: the connection breaks.</summary>
+    /// <summary>The broker closes the connection without a response.</summary>
     Transport = -195,
 
-    /// <summary>Lets one request pass, between two that fail.</summary>
+    /// <summary>No error. Use it to let one request succeed between failing requests.</summary>
     None = 0,
     OffsetOutOfRange = 1,
     CorruptMessage = 2,

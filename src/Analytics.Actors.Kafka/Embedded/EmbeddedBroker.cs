@@ -19,7 +19,7 @@ internal sealed class EmbeddedBroker : IDisposable
     private readonly Lock gate = new();
     private readonly Dictionary<string, int> topics = [];
 
-    // Of brokers that are down: a client that tries to reach one may be given the port itself, and the broker could not come back.
+    // Reserves the ports of stopped brokers. Otherwise a connecting client could get the port as its ephemeral port, and the broker could not restart.
     private readonly Dictionary<int, Socket> heldPorts = [];
     private readonly IntPtr client;
     private readonly IntPtr cluster;
@@ -36,7 +36,7 @@ internal sealed class EmbeddedBroker : IDisposable
             client = NativeClient.New(logger, new Dictionary<string, string>
             {
                 ["client.id"] = "embedded-broker",
-                // Reading requests of any size that a client of ours sends is the broker's part; limits are the clients'.
+                // The broker must accept requests of any size. The clients enforce the size limits.
                 ["receive.message.max.bytes"] = "1000000000",
             });
             cluster = rd_kafka_mock_cluster_new(client, brokers);
@@ -51,13 +51,13 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
-    /// <summary>Number of brokers; they are numbered from 1.</summary>
+    /// <summary>The number of brokers. Broker ids start at 1.</summary>
     public int BrokerCount { get; }
 
-    /// <summary>host:port of all brokers, comma-separated.</summary>
+    /// <summary>The addresses of all brokers, as comma-separated host:port pairs.</summary>
     public string BootstrapServers { get; } = "";
 
-    /// <summary>The topics created here with their partition counts.</summary>
+    /// <summary>The partition count of each topic that <see cref="CreateTopic"/> created.</summary>
     public IReadOnlyDictionary<string, int> Topics
     {
         get
@@ -66,9 +66,9 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
-    /// <param name="brokers">1 to 3.</param>
-    /// <param name="topics">Topics to create at once, with their partition counts.</param>
-    /// <param name="log">Takes what the cluster logs; null: nobody.</param>
+    /// <param name="brokers">The number of brokers, from 1 to 3.</param>
+    /// <param name="topics">The topics to create at startup, with their partition counts.</param>
+    /// <param name="log">Receives the cluster's log. Null discards the log.</param>
     public static EmbeddedBroker Start(int brokers = 1, IReadOnlyDictionary<string, int>? topics = null, ClientLog? log = null)
     {
         if (brokers is < 1 or > BrokersMax)
@@ -87,8 +87,8 @@ internal sealed class EmbeddedBroker : IDisposable
     }
 
     /// <summary>
-    /// Creates a topic, replicated on every broker; they lead its partitions in turn, beginning with the broker behind the one
-    /// that leads the first partition of the topic before. A topic that is already there must have that many partitions.
+    /// Creates a topic that is replicated on every broker. Leaders are assigned round-robin, and each topic starts one broker after the previous topic. An
+    /// existing topic must have the given partition count.
     /// </summary>
     public void CreateTopic(string name, int partitions)
     {
@@ -105,7 +105,7 @@ internal sealed class EmbeddedBroker : IDisposable
 
             using var waking = KeepAwake();
             Check(rd_kafka_mock_topic_create(cluster, name, partitions, BrokerCount), $"create topic {name} with {partitions} partitions");
-            // Leaders are drawn by lot otherwise, and one broker may lead everything.
+            // By default, leaders are assigned at random, and one broker may lead all partitions.
             for (var partition = 0; BrokerCount > 1 && partition < partitions; partition++)
             {
                 var leader = 1 + (topics.Count + partition) % BrokerCount;
@@ -117,9 +117,8 @@ internal sealed class EmbeddedBroker : IDisposable
     }
 
     /// <summary>
-    /// Has clients that ask for the topic told this error, until it is set to <see cref="BrokerError.None"/>: with
-    /// <see cref="BrokerError.UnknownTopicOrPartition"/> the topic is not there, which no absent topic can be to an
-    /// embedded broker, because it creates whatever it is asked for.
+    /// Returns this error to clients that request the topic, until it is set to <see cref="BrokerError.None"/>. Use
+    /// <see cref="BrokerError.UnknownTopicOrPartition"/> to simulate a missing topic, because an embedded broker auto-creates every requested topic.
     /// </summary>
     public void SetTopicError(string topic, BrokerError error)
     {
@@ -130,7 +129,7 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
-    /// <summary>Takes a broker's ports away: its connections break and new ones are refused.</summary>
+    /// <summary>Stops a broker. Its connections are closed, and new connections are refused.</summary>
     public void Down(int broker)
     {
         OnBroker(broker, cluster => rd_kafka_mock_broker_set_down(cluster, broker), "take down");
@@ -153,16 +152,14 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
-    /// <summary>Delays every answer of a broker.</summary>
+    /// <summary>Delays every response of a broker.</summary>
     public void SetRoundTrip(int broker, int milliseconds)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(milliseconds);
         OnBroker(broker, cluster => rd_kafka_mock_broker_set_rtt(cluster, broker, milliseconds), "set the round-trip time of");
     }
 
-    /// <summary>
-    /// The next requests of that kind fail with these errors, one each, in order.
-    /// </summary>
+    /// <summary>Makes the next requests of this API fail, with one error per request in the given order.</summary>
     public unsafe void PushErrors(KafkaApi api, params ReadOnlySpan<BrokerError> errors)
     {
         var codes = new int[errors.Length];
@@ -200,8 +197,7 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
-    // The cluster's thread can miss that it was given an order. It then sleeps until something happens at one of its ports, and whoever gave the order
-    // waits for it.
+    // The cluster's thread can miss the wake-up for a command. It then sleeps until one of its ports has activity, which blocks the caller.
     private Timer KeepAwake() => new(_ =>
     {
         foreach (var address in BootstrapServers.Split(',').Select(IPEndPoint.Parse))
@@ -213,7 +209,7 @@ internal sealed class EmbeddedBroker : IDisposable
             }
             catch (SocketException)
             {
-                // This one is down.
+                // This broker is down.
             }
         }
     }, null, WakeInterval, WakeInterval);

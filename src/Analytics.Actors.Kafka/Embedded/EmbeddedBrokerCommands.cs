@@ -8,8 +8,8 @@ internal static class EmbeddedBrokerCommands
     private const string Commands = "down N, up N, rtt N MS, errors API CODE..., topic NAME PARTITIONS";
 
     /// <summary>
-    /// Carries out one line and writes one line: what was done, or <c>error:</c> with what would be right. Empty lines
-    /// are passed over. True where it was carried out (or empty).
+    /// Executes one command and writes a one-line response: the result, or <c>error:</c> with the correct usage. Returns true if the command succeeded or
+    /// the line is empty.
     /// </summary>
     public static bool Execute(EmbeddedBroker broker, string line, TextWriter answers)
     {
@@ -85,7 +85,7 @@ internal static class EmbeddedBrokerCommands
         throw new CommandException($"unknown API \"{word}\". Use one of: {string.Join(", ", Enum.GetNames<KafkaApi>())}");
     }
 
-    /// <summary>Accepts NotEnoughReplicas, NOT_ENOUGH_REPLICAS, not-enough-replicas, and any number of Kafka's protocol.</summary>
+    /// <summary>Parses an error name such as NotEnoughReplicas, NOT_ENOUGH_REPLICAS or not-enough-replicas, or any numeric Kafka error code.</summary>
     private static BrokerError Code(string word)
     {
         if (short.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)) return (BrokerError)number;

@@ -24,7 +24,7 @@ internal ref struct AvroJson(ReadOnlySpan<byte> value, Utf8JsonWriter to, int by
     private int depth;
 
     /// <param name="schema">A result of <see cref="AvroSchemas.Parse"/>.</param>
-    /// <exception cref="AvroException">The bytes do not fit the schema.</exception>
+    /// <exception cref="AvroException">The bytes do not match the schema.</exception>
     public static byte[] Of(Schema schema, ReadOnlyMemory<byte> value, int bytesMax)
     {
         var json = new ArrayBufferWriter<byte>();

@@ -47,25 +47,25 @@ internal sealed record AccessOptions
     public IReadOnlyList<AccessToken> Tokens { get; init; } = [];
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>Tokens of an identity provider; null: none is believed.</summary>
+    /// <summary>The settings for tokens of an identity provider, or null if JWTs are not accepted.</summary>
     public JwtOptions? Jwt { get; init; }
 
-    /// <summary>Pages of other sites that may use the API; null: none.</summary>
+    /// <summary>The web origins that may call the API, or null for none.</summary>
     public OriginOptions? Cors { get; init; }
 
-    /// <summary>Null: everybody may ask as often as he likes.</summary>
+    /// <summary>The request rate limit per caller, or null for no limit.</summary>
     public RateLimitOptions? RateLimit { get; init; }
 
-    /// <summary>/metrics asks for nothing, wherever it listens.</summary>
+    /// <summary>Whether /metrics requires no authentication, on any address.</summary>
     public bool IsMetricsOpen { get; init; }
 
-    /// <summary>With which the nodes of the cluster ask each other; null: they ask without one.</summary>
+    /// <summary>The token that authenticates requests between nodes, or null if they use none.</summary>
     public SecretText? ClusterToken { get; init; }
 
-    /// <summary>PEM file of the authority that the other nodes' certificates come from; null: those that the system trusts.</summary>
+    /// <summary>The PEM file of the CA that issues the other nodes' certificates, or null to use the system's trusted CAs.</summary>
     public string? ClusterCa { get; init; }
 
-    /// <summary>Nobody can be told from anybody else.</summary>
+    /// <summary>Whether no authentication is configured, so that all callers are anonymous.</summary>
     public bool IsOpen => Tokens.Count == 0 && Jwt is null && ClusterToken is null && Tls?.ClientCa is null;
 
     /// <summary>Returns the reason why a listener must not bind to the host, or null if it may.</summary>
@@ -96,7 +96,7 @@ internal sealed record AccessOptions
             scraped.Reject($"{notOpen}. To allow unauthenticated access to the metrics, set \"metrics.open\": true");
         return options;
 
-        // One that is no address has been refused already.
+        // A host that is not an IP address has already been rejected.
         static ConfigurationValue? HostOf(ConfigurationObject section) =>
             section.Find("host") is { } host && host.TryString(out var text) && IPAddress.TryParse(text, out _) ? host : null;
     }
@@ -157,11 +157,11 @@ internal sealed record AccessOptions
 
     internal static bool IsToken(string text) => text.Length <= 500 && IsBearer(text);
 
-    /// <summary>Whether it can be sent as a token: one of ours, or a JWT, which may be as long as a server takes.</summary>
+    /// <summary>Returns whether the text is a valid bearer token. The length limit allows a JWT as long as a server accepts.</summary>
     internal static bool IsBearer(string text) =>
         text.Length is >= 16 and <= 16_384 && text.All(c => char.IsAsciiLetterOrDigit(c) || "-._~+/=".Contains(c, StringComparison.Ordinal));
 
-    // From outside the file only its keys may be there.
+    // Overrides can set the keys of this section even if the file does not contain the section.
     private static ConfigurationObject? TlsSection(ConfigurationObject http)
     {
         if (http.Find("tls") is { } given) return given.Section();

@@ -5,10 +5,12 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>Sets how often a shard writes a checkpoint. A shorter interval makes outputs visible sooner and costs more database transactions.</summary>
 internal sealed record CheckpointOptions
 {
-    /// <summary>Longest time between two checkpoints of a shard that changed.</summary>
+    /// <summary>The maximum time between two checkpoints of a shard that has changed.</summary>
     public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The same while results wait for a checkpoint before they may leave, unless the last one wrote much state; at most 100 ms.</summary>
+    /// <summary>
+    /// The maximum time between checkpoints while outputs wait for one, at most 100 ms. It does not apply if the last checkpoint wrote a lot of state.
+    /// </summary>
     public TimeSpan Waiting { get; init; } = TimeSpan.FromMilliseconds(20);
 
     internal static CheckpointOptions Read(ConfigurationObject section)
@@ -31,7 +33,7 @@ internal sealed record CheckpointOptions
 /// <summary>Sets how often the node commits source offsets to the Kafka consumer group.</summary>
 internal sealed record CommitOptions
 {
-    // These keys stand at the top of the file, under the names that users of OFFSET_COMMIT_CONFIG know.
+    // These are top-level keys, with the names that users of OFFSET_COMMIT_CONFIG know.
     private const string BatchSize = "commitBatchSize", Retries = "maxCommitRetries", RetryDelay = "commitRetryDelaySeconds";
 
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(5);

@@ -45,7 +45,7 @@ internal sealed record ClusterOptions(string? Host, int Port, IReadOnlyList<DnsE
     private static IReadOnlyList<DnsEndPoint> ReadSeeds(ConfigurationValue? value)
     {
         if (value is null) return [];
-        // A list in the file; from outside the same, joined by commas.
+        // The file has a list. An override has a list or a comma-separated string.
         List<string> given = value.IsList ? [.. value.Texts("node").Select(entry => entry.Text)]
             : value.TryString(out var text) ? [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)] : [];
         var seeds = given.Select(Parse).OfType<DnsEndPoint>().ToList();

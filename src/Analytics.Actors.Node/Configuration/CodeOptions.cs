@@ -8,26 +8,28 @@ namespace Analytics.Actors.Node.Configuration;
 /// </summary>
 internal sealed record CodeOptions
 {
-    /// <summary>The folder that is looked through where nothing is said: beside the configuration.</summary>
+    /// <summary>The default module folder, relative to the configuration file.</summary>
     public const string DefaultFolder = "modules";
 
     public const string DefaultPython = "python3";
 
-    /// <summary>Where modules are: Python files and packages, and assemblies. The first that has a name counts.</summary>
+    /// <summary>The folders that contain Python files, Python packages and assemblies. The first folder that contains a name takes precedence.</summary>
     public IReadOnlyList<string> Folders { get; init; } = [];
 
-    /// <summary>Interpreters, and folders of virtual environments; the first one runs modules that name none.</summary>
+    /// <summary>The allowed interpreters and virtual environment folders. The first entry is the default.</summary>
     public IReadOnlyList<string> Pythons { get; init; } = [DefaultPython];
 
-    /// <summary>Environment variables that settings of modules may name, as <c>${NAME}</c>.</summary>
+    /// <summary>The environment variables that module settings may reference as <c>${NAME}</c>.</summary>
     public IReadOnlyList<string> Variables { get; init; } = [];
 
-    /// <summary>What is allowed where no node's file says it: the folder beside a pipeline, whose user runs it himself.</summary>
+    /// <summary>
+    /// Returns the allowlist for a user who runs a pipeline without a node configuration. It allows the module folder beside the pipeline file.
+    /// </summary>
     public static CodeOptions Beside(string pipelineFile) =>
         new() { Folders = [Path.GetFullPath(Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", DefaultFolder))] };
 
-    /// <param name="directory">Where relative paths of the file begin.</param>
-    /// <param name="outside">Where others begin; nothing: in the current directory.</param>
+    /// <param name="directory">The base directory of relative paths in the file.</param>
+    /// <param name="outside">The base directory of relative paths in overrides. Empty means the current directory.</param>
     internal static CodeOptions Read(ConfigurationObject section, string directory, string outside = "")
     {
         var defaults = new CodeOptions();
@@ -36,7 +38,7 @@ internal sealed record CodeOptions
             Folders = Texts(section, "folders", "folder") is { } folders
                 ? [.. folders.Select(folder => Under(folder.Text, folder.IsOutside))]
                 : [Under(DefaultFolder, false)],
-            // A bare name is looked for where the system looks for programs.
+            // A name without a slash is looked up on the PATH.
             Pythons = Texts(section, "pythons", "interpreter") is { } pythons
                 ? [.. pythons.Select(python => python.Text.Contains('/', StringComparison.Ordinal) ? Under(python.Text, python.IsOutside) : python.Text)]
                 : defaults.Pythons,
@@ -53,7 +55,7 @@ internal sealed record CodeOptions
         ("code.folders", string.Join(',', Folders)), ("code.pythons", string.Join(',', Pythons)), ("code.variables", string.Join(',', Variables)),
     ];
 
-    // A list in the file; from outside the same, or one text.
+    // The file has a list. An override has a list or a comma-separated string.
     private static List<(string Text, bool IsOutside)>? Texts(ConfigurationObject section, string key, string what)
     {
         if (section.Find(key) is not { } value) return null;

@@ -8,12 +8,12 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>Reads configuration files. I/O and encoding errors are reported as configuration problems instead of exceptions.</summary>
 internal static class ConfigurationFile
 {
-    /// <summary>No configuration is longer; a wrong path may name anything.</summary>
+    /// <summary>The size limit of a configuration file. A mistyped path may name an arbitrarily large file.</summary>
     private const long BytesMax = 16 * 1024 * 1024;
 
-    /// <summary>The text of a configuration of any kind.</summary>
-    /// <param name="encoding">As the user names it; null: what the bytes say.</param>
-    /// <param name="hasOption">Whether the user can name it.</param>
+    /// <summary>Reads the text of a configuration file in any format.</summary>
+    /// <param name="encoding">The encoding that the user specified, or null to detect it.</param>
+    /// <param name="hasOption">Whether the command has an option to specify the encoding.</param>
     public static string? ReadText(string file, ConfigurationProblems problems, string? encoding = null, bool hasOption = false)
     {
         try
@@ -36,7 +36,7 @@ internal static class ConfigurationFile
         return null;
     }
 
-    /// <summary>The text of a configuration in JSON, with the quotes, commas and blanks that JSON knows.</summary>
+    /// <summary>Reads a JSON configuration file and normalizes its quotes, commas and whitespace.</summary>
     public static string? ReadJson(string file, ConfigurationProblems problems)
     {
         if (ReadText(file, problems) is not { } text) return null;
@@ -51,7 +51,6 @@ internal static class ConfigurationFile
         }
     }
 
-    /// <summary>Reads a pipeline file.</summary>
     public static PipelineReadResult ReadPipeline(string file)
     {
         var problems = new ConfigurationProblems(file);

@@ -7,7 +7,7 @@ internal sealed record DeadLetterOptions
 {
     public TimeSpan Kept { get; init; } = TimeSpan.FromDays(14);
 
-    /// <summary>The newest ones of each shard; each may have 64 KB.</summary>
+    /// <summary>The number of most recent dead letters that each shard keeps. Each can hold up to 64 KB.</summary>
     public int KeptPerShard { get; init; } = 10_000;
 
     internal static DeadLetterOptions Read(ConfigurationObject section)

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Node.Configuration;
 /// <param name="OrAnyPort">Whether to fall back to any free port if the port is in use.</param>
 internal sealed record EndpointOptions(string Host, int Port, bool OrAnyPort = false)
 {
-    /// <summary>Leaves the section open: who may ask stands in it too.</summary>
+    /// <summary>Reads the endpoint. It does not close the section, which also contains the access settings.</summary>
     internal static EndpointOptions Read(ConfigurationObject section, int defaultPort)
     {
         var host = section.Find("host");

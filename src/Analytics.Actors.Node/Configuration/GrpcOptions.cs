@@ -13,7 +13,7 @@ internal sealed record GrpcOptions(EndpointOptions? Endpoint, bool IsPortGiven, 
 
     private const int DefaultPort = 50051, DefaultCalls = 64;
 
-    /// <param name="http">Where the API listens: on any free port, so does this.</param>
+    /// <param name="http">The API endpoint. If it uses any free port, so does gRPC by default.</param>
     internal static GrpcOptions Read(ConfigurationObject section, EndpointOptions http)
     {
         var isEnabled = section.Find("enabled")?.Flag() ?? true;

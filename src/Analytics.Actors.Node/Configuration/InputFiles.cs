@@ -13,23 +13,23 @@ internal static class InputFiles
     /// <summary>The default path of the development node's configuration, relative to a project folder.</summary>
     public static string NodeConfigPath { get; } = Path.Combine("cluster-config", "development.json");
 
-    /// <summary>The pipeline that comes with the program.</summary>
+    /// <summary>The path of the pipeline that ships with the program.</summary>
     public static string ShippedPipeline { get; } = Path.Combine(AppContext.BaseDirectory, PipelinePath);
 
     /// <summary>The pipeline of the current directory: cluster-config/pipeline.json or pipeline.json. Null if neither exists.</summary>
     public static string? LocalPipeline => new[] { PipelinePath, Path.GetFileName(PipelinePath) }.FirstOrDefault(File.Exists);
 
-    /// <summary>The pipeline that counts where none is named: the current directory's, else the one that comes with the program.</summary>
+    /// <summary>The pipeline to use if none is specified. The current directory's pipeline takes precedence over the shipped one.</summary>
     public static string DefaultPipeline => LocalPipeline ?? ShippedPipeline;
 
-    /// <summary>Reads a pipeline; what is wrong with it ends the verb with exit code 2.</summary>
+    /// <summary>Reads a pipeline. An invalid pipeline ends the command with exit code 2.</summary>
     public static PipelineConfiguration Pipeline(string? file)
     {
         var reading = ConfigurationFile.ReadPipeline(file ?? DefaultPipeline);
         return reading.Configuration ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
     }
 
-    /// <summary>The text of a configuration in JSON; what is wrong with the file ends the verb with exit code 2.</summary>
+    /// <summary>Reads the text of a JSON configuration. An invalid file ends the command with exit code 2.</summary>
     public static string Json(string file)
     {
         var problems = new ConfigurationProblems(file);
@@ -44,9 +44,9 @@ internal static class InputFiles
         return LookupFiles.Embed(Json(file), file, problems) ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems));
     }
 
-    /// <summary>The text of a file of records; what is wrong with it ends the verb with exit code 2.</summary>
-    /// <param name="file">Its path; <c>-</c>: standard input.</param>
-    /// <param name="encoding">What <c>--encoding</c> says.</param>
+    /// <summary>Reads the text of a record file. An unreadable file ends the command with exit code 2.</summary>
+    /// <param name="file">The path, or <c>-</c> for standard input.</param>
+    /// <param name="encoding">The value of <c>--encoding</c>.</param>
     public static string Records(string file, string? encoding)
     {
         CheckEncoding(encoding);
@@ -67,7 +67,7 @@ internal static class InputFiles
         }
     }
 
-    /// <summary>Refuses a name that is no encoding's.</summary>
+    /// <summary>Rejects an unknown encoding name.</summary>
     public static void CheckEncoding(string? encoding)
     {
         if (encoding is not null && !TextEncodings.IsKnown(encoding))

@@ -15,10 +15,10 @@ internal static class JwtKey
 
     private const int SecretBytesMin = 32;
 
-    /// <summary>The key; null, and why, where the text holds none.</summary>
+    /// <summary>Parses a key. Returns null and the reason if the text contains no valid key.</summary>
     public static SecurityKey? Read(string text, out string wrong)
     {
-        // Environment files have one line for a value.
+        // Environment files allow only one line per value.
         text = text.Replace("\\n", "\n", StringComparison.Ordinal).Trim();
         wrong = "";
         if (text.Contains("-----BEGIN", StringComparison.Ordinal)) return ReadPem(text, ref wrong);
@@ -28,14 +28,14 @@ internal static class JwtKey
             return null;
         }
 
-        // Some consoles show a public key without the lines around it.
+        // Some admin consoles show a public key without the PEM header and footer.
         if (ReadBare(text) is { } bare) return bare;
         if (Encoding.UTF8.GetByteCount(text) >= SecretBytesMin) return new SymmetricSecurityKey(Encoding.UTF8.GetBytes(text));
         wrong = "the secret is too short";
         return null;
     }
 
-    /// <summary>The public keys of a JWKS that signatures are checked with; none, and why, where the text is no JWKS.</summary>
+    /// <summary>Returns the public signing keys of a JWKS. Returns no keys and the reason if the text is not a JWKS.</summary>
     public static IReadOnlyList<SecurityKey> ReadSet(string text, out string wrong)
     {
         wrong = "no public key was found";
@@ -51,8 +51,8 @@ internal static class JwtKey
         }
     }
 
-    /// <summary>What a key may be used for: with any other algorithm a signature counts as none.</summary>
-    /// <param name="key">Null: public keys of a JWKS.</param>
+    /// <summary>Returns the algorithms that are valid for a key. A signature with any other algorithm is rejected.</summary>
+    /// <param name="key">The key, or null for the public keys of a JWKS.</param>
     public static IReadOnlyList<string> AlgorithmsOf(SecurityKey? key) => key is SymmetricSecurityKey
         ? [SecurityAlgorithms.HmacSha256, SecurityAlgorithms.HmacSha384, SecurityAlgorithms.HmacSha512]
         :
@@ -99,7 +99,7 @@ internal static class JwtKey
     private static SecurityKey Import(byte[] publicKey) =>
         Import(rsa => rsa.ImportSubjectPublicKeyInfo(publicKey, out _), ecdsa => ecdsa.ImportSubjectPublicKeyInfo(publicKey, out _));
 
-    // What it is shows when it is read as one of both.
+    // The key type is unknown, so try RSA first and then ECDSA.
     private static SecurityKey Import(Action<RSA> asRsa, Action<ECDsa> asEcdsa)
     {
         var rsa = RSA.Create();

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Node.Configuration;
 internal sealed record JwtOptions(
     string Issuer, string Audience, SecretText? Key, string? Jwks, IReadOnlyList<string> Claims, string ReadValue, string AdminValue)
 {
-    /// <summary>The names that identity providers have for it: of RFC 8693, of Entra ID, and of those that know roles.</summary>
+    /// <summary>The usual claim names for rights: that of RFC 8693, that of Entra ID, and that of role-based providers.</summary>
     public static readonly IReadOnlyList<string> DefaultClaims = ["scope", "scp", "roles"];
 
     public const string DefaultRead = "analytics:read";
@@ -21,7 +21,7 @@ internal sealed record JwtOptions(
 
     private static readonly string[] Keys = ["issuer", "audience", "key", "keyFile", "jwks", "claim", "read", "steer"];
 
-    /// <summary>The keys are at an address, not in a file.</summary>
+    /// <summary>Returns whether the JWKS location is a URL instead of a file path.</summary>
     public static bool IsAddress(string jwks) =>
         jwks.StartsWith("https://", StringComparison.OrdinalIgnoreCase) || jwks.StartsWith("http://", StringComparison.OrdinalIgnoreCase);
 
@@ -60,7 +60,7 @@ internal sealed record JwtOptions(
         return null;
     }
 
-    // A claim may hold several, with blanks between them.
+    // A claim may contain several space-separated values.
     private static string? Value(ConfigurationObject section, string key)
     {
         var value = section.Find(key);
@@ -82,7 +82,7 @@ internal sealed record JwtOptions(
         if (value?.Text("the URL or file path of a JWKS", lengthMax: 4096) is not { } jwks) return null;
         if (IsAddress(jwks))
         {
-            // Whoever can change the keys on their way decides who may steer.
+            // An attacker who can modify the keys in transit gains administrative access.
             if (Uri.TryCreate(jwks, UriKind.Absolute, out var address)
                 && (address.Scheme == Uri.UriSchemeHttps || AccessOptions.IsLoopback(address.Host.Trim('[', ']'))))
                 return jwks;

@@ -12,7 +12,7 @@ internal static class KafkaClientOptionsExtensions
         ClientId = options.NodeId,
         MaxRecordBytes = options.MaxRecordBytes,
         ConsumerQueueKilobytesMax = options.Limits.QueuedMaxMessagesKbytes,
-        // client.id is the node's own name.
+        // The client.id is always the node id.
         Common = options.Kafka.Common.Where(option => option.Key != "client.id").ToDictionary(),
         Consumer = options.Kafka.Consumer,
         Producer = options.Kafka.Producer,

@@ -39,7 +39,7 @@ internal static class KafkaOptionRules
         new(["plugin.library.paths"], [], "is not allowed, because it loads third-party code into the node"),
     ];
 
-    /// <summary>Why an option may not have a value; null where it may.</summary>
+    /// <summary>Returns the reason why an option must not have this value, or null if the value is allowed.</summary>
     public static string? Check(string name, string value)
     {
         var normal = name.Trim().ToLowerInvariant();

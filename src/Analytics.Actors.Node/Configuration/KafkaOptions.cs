@@ -8,18 +8,18 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>The Kafka connection settings of a node. librdkafka options are passed through unchanged under their own names.</summary>
 internal sealed record KafkaOptions
 {
-    /// <summary>Brokers to begin with: host:port, joined by commas.</summary>
+    /// <summary>The bootstrap brokers as a comma-separated list of host:port.</summary>
     public required string BootstrapServers { get; init; }
 
-    /// <summary>The hosts of those brokers.</summary>
+    /// <summary>The hosts of the bootstrap brokers.</summary>
     public IEnumerable<string> Hosts => BootstrapServers.Split(',').Select(broker => broker[..broker.LastIndexOf(':')].Trim('[', ']'));
 
-    /// <summary>Options of every client (TLS, SASL).</summary>
+    /// <summary>The options that apply to every client, such as TLS and SASL.</summary>
     public IReadOnlyDictionary<string, string> Common { get; init; } = new Dictionary<string, string>();
     public IReadOnlyDictionary<string, string> Consumer { get; init; } = new Dictionary<string, string>();
     public IReadOnlyDictionary<string, string> Producer { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>Options of Confluent's client of a schema registry, under its names without <c>schema.registry.</c>; empty where there is none.</summary>
+    /// <summary>The options of Confluent's schema registry client, without the prefix <c>schema.registry.</c>. Empty if there is no registry.</summary>
     public IReadOnlyDictionary<string, string> SchemaRegistry { get; init; } = new Dictionary<string, string>();
 
     /// <summary>Where SASL OAUTHBEARER tokens come from; null if the options above are sufficient.</summary>

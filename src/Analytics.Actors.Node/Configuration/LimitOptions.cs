@@ -5,28 +5,28 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>The memory limits of a node. Reaching a limit pauses consumption (backpressure), so no queue grows without bound.</summary>
 internal sealed record LimitOptions
 {
-    /// <summary>Records of one shard that wait for stations to be read from the database.</summary>
+    /// <summary>The maximum number of records per shard that wait for stations to be loaded from the database.</summary>
     public int MailboxMessages { get; init; } = 10_000;
 
     /// <summary>Bytes waiting in the mailboxes of all executors together, and in one shard for stations to be read.</summary>
     public long MailboxBytes { get; init; } = 16L * 1024 * 1024;
 
-    /// <summary>Module calls of one shard that have not come back yet.</summary>
+    /// <summary>The maximum number of in-flight module calls per shard.</summary>
     public int CallsInFlight { get; init; } = 10_000;
 
-    /// <summary>Kilobytes that a Kafka consumer may fetch ahead (librdkafka's queued.max.messages.kbytes).</summary>
+    /// <summary>The kilobytes that a Kafka consumer may prefetch (librdkafka's queued.max.messages.kbytes).</summary>
     public int QueuedMaxMessagesKbytes { get; init; } = 65_536;
 
     /// <summary>See <see cref="NodeOptions.WithoutEffect"/>.</summary>
     public string WithoutEffect { get; init; } = "";
 
-    /// <summary>Stations that one shard keeps in memory; the others wait in the database.</summary>
+    /// <summary>The maximum number of stations that a shard keeps in memory. The others remain in the database.</summary>
     public int Entities { get; init; } = 10_000;
 
-    /// <summary>A station that nothing has needed for so long leaves memory.</summary>
+    /// <summary>The idle time after which a station is evicted from memory.</summary>
     public TimeSpan PassivateAfter { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>A managed heap of half a gigabyte and more is gathered into huge pages, where the system leaves that to a process.</summary>
+    /// <summary>Whether a managed heap of 512 MB or more is collapsed into huge pages, on systems that leave this to the process.</summary>
     public bool HugePages { get; init; } = true;
 
     internal static LimitOptions Read(ConfigurationObject section, int recordBytesMax)

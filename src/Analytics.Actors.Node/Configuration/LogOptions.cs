@@ -6,7 +6,7 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>The format of console log output. A log file always contains JSON Lines.</summary>
 internal enum LogFormat
 {
-    /// <summary>Plain text in a terminal, else JSON lines.</summary>
+    /// <summary>Plain text in a terminal, and JSON Lines otherwise.</summary>
     Auto,
     Json,
     Text,
@@ -17,17 +17,17 @@ internal sealed record LogOptions
 {
     public LogLevel Level { get; init; } = LogLevel.Information;
 
-    /// <summary>A file beside the console; null for none.</summary>
+    /// <summary>The file that receives the log in addition to the console, or null for none.</summary>
     public string? File { get; init; }
     public LogFormat Format { get; init; }
 
-    /// <summary>Size at which a new file is begun.</summary>
+    /// <summary>The size in bytes at which the log file is rotated.</summary>
     public long FileBytesMax { get; init; } = 10L * 1024 * 1024;
 
-    /// <summary>Files kept, the current one included.</summary>
+    /// <summary>The number of log files to keep, including the current one.</summary>
     public int FilesKept { get; init; } = 5;
 
-    // Python's names and .NET's, in any case.
+    // The level names of Python and .NET. They are case-insensitive.
     private static readonly (string Name, LogLevel Level)[] Levels =
     [
         ("TRACE", LogLevel.Trace), ("DEBUG", LogLevel.Debug), ("INFO", LogLevel.Information), ("INFORMATION", LogLevel.Information),

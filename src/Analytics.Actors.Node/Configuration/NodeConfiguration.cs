@@ -7,7 +7,7 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>The result of reading a node's configuration: either the options or all problems that were found.</summary>
 internal sealed record NodeOptionsResult(NodeOptions? Options, string File, IReadOnlyList<ConfigurationProblem> Problems)
 {
-    /// <summary>Somebody has chosen the file, by an argument or the environment; else it is the one that a node takes by itself.</summary>
+    /// <summary>Whether an argument or an environment variable specified the file. False for the default file.</summary>
     public bool IsChosen { get; init; }
 }
 
@@ -22,7 +22,7 @@ internal static class NodeConfiguration
     private const string FileVariable = "DATA_ANALYSIS_CONFIG";
     private const int VariableRank = 1, SettingRank = 2;
 
-    // Names that users have in their scripts already. ANALYTICS__... says the same thing more exactly, and wins.
+    // Variable names that users already have in their scripts. The equivalent ANALYTICS__ variables take precedence.
     private static readonly (string Variable, string Path)[] KnownVariables =
     [
         ("LOG_LEVEL", "log.level"), ("DATA_ANALYSIS_LOG", "log.file"), ("DATABASE_URL", "store.url"), ("KAFKA_BOOTSTRAP_SERVERS", "kafka.bootstrapServers"),
@@ -31,16 +31,16 @@ internal static class NodeConfiguration
 
     private static readonly string[] KafkaSections = ["kafka.common.", "kafka.consumer.", "kafka.producer."];
 
-    /// <summary>The environment of this process.</summary>
+    /// <summary>Returns the environment variables of this process.</summary>
     public static IReadOnlyDictionary<string, string> ProcessEnvironment() =>
         Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>()
             .ToDictionary(entry => (string)entry.Key, entry => (string?)entry.Value ?? "", StringComparer.Ordinal);
 
     /// <summary>Reads the effective options.</summary>
-    /// <param name="file">The file of the argument <c>--config</c>; null: DATA_ANALYSIS_CONFIG, else cluster-config/development.json
-    /// in the current directory, else the one beside the program, which then is read as if it lay beside the directory's own pipeline.</param>
+    /// <param name="file">The value of <c>--config</c>. If null, the first of these is used: DATA_ANALYSIS_CONFIG, cluster-config/development.json in the
+    /// current directory, and the shipped file. The shipped file is read as if it were beside the current directory's pipeline.</param>
     /// <param name="environment">Environment variables by name.</param>
-    /// <param name="settings">The arguments of <c>--set</c>, each <c>a.b=c</c>, in order.</param>
+    /// <param name="settings">The values of <c>--set</c> in command-line order, each in the form <c>a.b=c</c>.</param>
     public static NodeOptionsResult Read(string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyList<string> settings)
     {
         file ??= environment.GetValueOrDefault(FileVariable) is { Length: > 0 } named ? named : null;
@@ -54,9 +54,9 @@ internal static class NodeConfiguration
         return Result(ReadText(ConfigurationFile.ReadJson(file, problems), directory, problems), problems) with { IsChosen = isChosen };
     }
 
-    /// <summary>The same for a verb that looks at a pipeline as a node here would, or runs its modules itself.</summary>
-    /// <param name="pipeline">A pipeline file in place of the node's; null: the node's. Modules beside it are found too, unless somebody has chosen
-    /// a node's file: then that alone counts.</param>
+    /// <summary>Reads the effective options for a command that inspects a pipeline as a local node would, or that runs the modules itself.</summary>
+    /// <param name="pipeline">A pipeline file that replaces the node's, or null to keep the node's. The module folder beside it is also searched, unless
+    /// the user specified a node configuration file.</param>
     public static NodeOptionsResult ReadWith(string? pipeline, string? file, IReadOnlyDictionary<string, string> environment, IReadOnlyList<string> settings)
     {
         var reading = Read(file, environment, settings);
@@ -65,19 +65,21 @@ internal static class NodeConfiguration
         return reading with { Options = options with { Pipeline = pipeline, Code = code } };
     }
 
-    /// <summary>Which code a node here would run for a pipeline file; where the node's own file is wrong, what lies beside the pipeline.</summary>
+    /// <summary>
+    /// Returns the code that a local node would allow for a pipeline file. If the node configuration is invalid, it allows the folder beside the pipeline.
+    /// </summary>
     public static CodeOptions CodeFor(string pipeline) =>
         ReadWith(pipeline, null, ProcessEnvironment(), []).Options?.Code ?? CodeOptions.Beside(pipeline);
 
     /// <summary>
-    /// Reads the options of a node in somebody's application: the file, then what the application says. Variables reach it through the application
-    /// alone.
+    /// Reads the options of an embedded node from the file and then from the application's overrides. Environment variables apply only through the
+    /// application's configuration.
     /// </summary>
-    /// <param name="file">Null: there is none.</param>
-    /// <param name="source">What messages name where something is missing and there is no file.</param>
-    /// <param name="application">Its name, which is part of the node's where that has none.</param>
-    /// <param name="directory">Where relative paths begin that the application gives.</param>
-    /// <param name="given">Path, value, who says it, and its rank (from 1 on); the later one wins.</param>
+    /// <param name="file">The configuration file, or null if there is none.</param>
+    /// <param name="source">The location that messages name for a missing value if there is no file.</param>
+    /// <param name="application">The application name, which is part of the default node id.</param>
+    /// <param name="directory">The base directory of relative paths that the application provides.</param>
+    /// <param name="given">The overrides, with ranks starting at 1. A later override of the same path wins.</param>
     public static NodeOptionsResult ReadEmbedded(string? file, string source, string application, string directory, IEnumerable<ConfigurationOverride> given)
     {
         var overrides = new OrderedDictionary<string, ConfigurationOverride>(StringComparer.OrdinalIgnoreCase);
@@ -92,7 +94,7 @@ internal static class NodeConfiguration
     {
         Overrides = overrides,
         UsesEnvironment = knowsVariables,
-        // A store's URL that cannot be read may hold its password anywhere.
+        // A malformed database URL may contain its password at any position.
         IsSecret = path => Secrets.IsSecret(path) || path.Equals("store.url", StringComparison.OrdinalIgnoreCase)
             || path.Equals("history.url", StringComparison.OrdinalIgnoreCase),
         Mask = Secrets.MaskInside,
@@ -121,7 +123,7 @@ internal static class NodeConfiguration
     {
         foreach (var (variable, path) in KnownVariables)
         {
-            // Compose files and unit files set such variables to nothing where they mean "not set".
+            // Compose files and systemd unit files use an empty value to mean "not set".
             if (environment.GetValueOrDefault(variable) is { Length: > 0 } text) Add(overrides, path, text, $"environment variable {variable}", VariableRank);
         }
 
@@ -139,7 +141,7 @@ internal static class NodeConfiguration
         foreach (var setting in settings)
         {
             var equals = setting.IndexOf('=', StringComparison.Ordinal);
-            // What cannot be taken apart may hold a secret anywhere.
+            // A malformed argument may contain a secret at any position.
             if (equals <= 0)
                 problems.AddFrom(SettingPrefix, "(argument)", Secrets.IsSecret(setting) ? Secrets.Masked : setting,
                     "must be KEY=VALUE, such as log.level=Debug");
@@ -149,7 +151,7 @@ internal static class NodeConfiguration
 
     private static void Add(OrderedDictionary<string, ConfigurationOverride> overrides, string path, string text, string origin, int rank)
     {
-        // Shells allow no dots in a variable's name, and no option of librdkafka has an underscore.
+        // Shells do not allow dots in variable names, and no librdkafka option contains an underscore.
         var section = KafkaSections.FirstOrDefault(section => path.StartsWith(section, StringComparison.OrdinalIgnoreCase));
         if (section is not null) path = section + path[section.Length..].Replace('_', '.').ToLowerInvariant();
         overrides[path] = new ConfigurationOverride(path, text, origin, rank);
@@ -161,7 +163,7 @@ internal static class NodeConfiguration
         return !File.Exists(InputFiles.NodeConfigPath) && File.Exists(beside) ? beside : InputFiles.NodeConfigPath;
     }
 
-    // Who has only a pipeline runs it with the options that come with the program.
+    // A project that has only a pipeline runs it with the shipped options.
     private static string DefaultDirectory() =>
         Path.GetDirectoryName(File.Exists(InputFiles.NodeConfigPath) ? InputFiles.NodeConfigPath : InputFiles.DefaultPipeline) ?? "";
 }

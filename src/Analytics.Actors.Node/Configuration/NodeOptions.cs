@@ -15,34 +15,38 @@ namespace Analytics.Actors.Node.Configuration;
 /// </summary>
 internal sealed record NodeOptions
 {
-    /// <summary>Name of the cluster: prefix of its internal topics and consumer groups.</summary>
+    /// <summary>The name of the cluster. It is the prefix of the internal topics and consumer groups.</summary>
     public required string Group { get; init; }
 
-    /// <summary>This node's name in the cluster.</summary>
+    /// <summary>The name of this node in the cluster.</summary>
     public required string NodeId { get; init; }
 
-    /// <summary>Path of the pipeline file.</summary>
+    /// <summary>The path of the pipeline file.</summary>
     public required string Pipeline { get; init; }
     public required KafkaOptions Kafka { get; init; }
 
-    /// <summary>The most shards that a store may have.</summary>
+    /// <summary>The maximum number of shards in a store.</summary>
     public const int ShardsMax = 4_096;
 
     private const int NodeIdLengthMax = 100, ExecutorsMax = 1_024;
 
-    /// <summary>Number of shards: stored with the first start, and the same for all nodes. The verb <c>store reshard</c> changes that of the store.</summary>
+    /// <summary>
+    /// The number of shards. It is stored at the first start and must be the same on all nodes. The command <c>store reshard</c> changes the stored number.
+    /// </summary>
     public int Shards { get; init; } = 16;
 
     /// <summary>The number of threads that run this node's shards, or null for the default. See <see cref="ExecutorsFor"/>.</summary>
     public int? Executors { get; init; }
 
-    /// <summary>Largest record of a source or internal topic.</summary>
+    /// <summary>The maximum record size in a source or internal topic.</summary>
     public int MaxRecordBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>How far a record's Kafka timestamp may be ahead of this node's clock; one beyond it becomes a dead letter.</summary>
+    /// <summary>How far a record's Kafka timestamp may be ahead of this node's clock. A record beyond this limit becomes a dead letter.</summary>
     public TimeSpan MaxTimestampAhead { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>What becomes of a shard whose internal log is not the one that it had read. Stop: it is not run until its position is set.</summary>
+    /// <summary>
+    /// The policy for a shard whose position in an internal topic is no longer valid. With Stop, the shard does not run until its position is set.
+    /// </summary>
     public StartPosition InternalOutOfRange { get; init; } = new(StartKind.Stop);
     public required StoreOptions Store { get; init; }
 
@@ -58,35 +62,32 @@ internal sealed record NodeOptions
             Roles is { Router: true, Shard: false } ? "the router role" : "" }.Where(given => given.Length > 0)];
     public DeadLetterOptions DeadLetters { get; init; } = new();
 
-    /// <summary>Pools of module calls: name to the number of calls that run at once. There is always a pool "default".</summary>
+    /// <summary>The maximum number of concurrent module calls by pool name. The pool "default" always exists.</summary>
     public required IReadOnlyDictionary<string, int> Pools { get; init; }
 
-    /// <summary>Of pools that say it: the processes of a module whose code runs in some.</summary>
+    /// <summary>The worker process limits per module, for the pools that configure them.</summary>
     public IReadOnlyDictionary<string, WorkerLimits> Workers { get; init; } = new Dictionary<string, WorkerLimits>();
 
-    /// <summary>Which code the pipeline may name.</summary>
+    /// <summary>The code that the pipeline may reference.</summary>
     public CodeOptions Code { get; init; } = new();
 
-    /// <summary>What this node does.</summary>
     public NodeRoles Roles { get; init; } = NodeRoles.All;
 
-    /// <summary>Where other nodes reach this one's API, see <see cref="NodeRoles.AddressOf"/>; null: where it listens.</summary>
+    /// <summary>The address at which other nodes reach this node's API, or null for the listening address. See <see cref="NodeRoles.AddressOf"/>.</summary>
     public string? Advertise { get; init; }
     public EndpointOptions Http { get; init; } = new("127.0.0.1", 8000);
     public EndpointOptions Metrics { get; init; } = new("127.0.0.1", 8001);
 
-    /// <summary>Where gRPC is answered.</summary>
     public GrpcOptions Grpc { get; init; } = GrpcOptions.None;
 
-    /// <summary>How it is a member of its cluster.</summary>
     public ClusterOptions Cluster { get; init; } = ClusterOptions.Default;
 
-    /// <summary>Who may ask, and order, what.</summary>
+    /// <summary>The authentication and authorization settings.</summary>
     public AccessOptions Access { get; init; } = AccessOptions.None;
     public LogOptions Log { get; init; } = new();
     public TelemetryOptions Telemetry { get; init; } = new();
 
-    /// <summary>How long a stop may take before what still runs is abandoned.</summary>
+    /// <summary>The time that a shutdown may take before unfinished work is abandoned.</summary>
     public TimeSpan StopDeadline { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
@@ -95,13 +96,13 @@ internal sealed record NodeOptions
     /// </summary>
     public int ExecutorsFor(int processors) => Roles.Shard ? Math.Min(Shards, Executors ?? (processors > 2 ? processors : 1)) : 1;
 
-    /// <summary>The processes of a module in a pool; in one that is a number as many as that, each for one call.</summary>
+    /// <summary>Returns the worker limits of a module in a pool. A pool that is configured as a number has that many single-threaded processes.</summary>
     public WorkerLimits WorkersOf(string pool) =>
         Workers.TryGetValue(pool, out var limits)
         ? limits
         : new WorkerLimits(Pools.TryGetValue(pool, out var calls) || Pools.TryGetValue(PoolOptions.Default, out calls) ? calls : Environment.ProcessorCount, 1);
 
-    /// <summary>The effective configuration, one <c>key: value</c> a line, in which no secret is shown.</summary>
+    /// <summary>Returns the effective configuration with one <c>key: value</c> per line. Secrets are masked.</summary>
     public string Describe()
     {
         IEnumerable<(string Path, string Value)> lines =
@@ -127,9 +128,9 @@ internal sealed record NodeOptions
         return text.ToString();
     }
 
-    /// <param name="directory">Where a relative pipeline path of the file begins.</param>
-    /// <param name="outside">Where one begins that is given from outside the file; nothing: in the current directory.</param>
-    /// <param name="place">What tells this node from others on the machine where it has no name; null: its port.</param>
+    /// <param name="directory">The base directory of a relative pipeline path in the file.</param>
+    /// <param name="outside">The base directory of a relative path in an override. Empty means the current directory.</param>
+    /// <param name="place">The suffix of the default node id, which distinguishes nodes on one machine. If null, the HTTP port is used.</param>
     internal static NodeOptions Read(ConfigurationObject root, string directory, string outside = "", string? place = null)
     {
         var recordBytes = root.Find("maxRecordBytes");
@@ -191,7 +192,7 @@ internal sealed record NodeOptions
 
     internal static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
 
-    // The same after every restart, and different for two nodes on one machine, which cannot share a port.
+    // The id is stable across restarts. It differs between nodes on one machine, because they cannot share a port.
     private static string DefaultNodeId(string place)
     {
         var name = new string([.. $"{(Environment.MachineName.Length == 0 ? "node" : Environment.MachineName)}-{place}".Select(c => IsNamePart(c) ? c : '-')]);
@@ -211,7 +212,7 @@ internal sealed record NodeOptions
 
     private static bool IsNamePart(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_';
 
-    // A path in the file is relative to the file; one from outside is relative to where it was typed.
+    // A path in the file is relative to the file. A path in an override is relative to the directory in which it was given.
     private static string ReadPipeline(ConfigurationValue? value, string directory, string outside)
     {
         var path = value?.Text("the path of the pipeline file", lengthMax: 4096) ?? "pipeline.json";

@@ -21,7 +21,7 @@ internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
     internal static NodeRoles Read(ConfigurationValue? value)
     {
         if (value is null) return All;
-        // A list in the file; from outside the same, joined by commas.
+        // The file has a list. An override has a list or a comma-separated string.
         List<string> names;
         if (value.IsList) names = [.. value.Texts("role").Select(entry => entry.Text)];
         else if (value.TryString(out var text)) names = [.. text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
@@ -31,12 +31,14 @@ internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
         return All;
     }
 
-    /// <summary>An address as others reach this node's API: host, host:port or http://host:port (https too); null (and a problem) for another text.</summary>
+    /// <summary>
+    /// Reads the advertised API address in the form host, host:port or http(s)://host:port. For any other text, it reports a problem and returns null.
+    /// </summary>
     internal static string? ReadAddress(ConfigurationValue? value)
     {
         const string Form = "the address at which other nodes reach this node's API: HOST, HOST:PORT or http://HOST:PORT";
         if (value?.Text(Form) is not { } text) return null;
-        // As Kubernetes gives a pod its own.
+        // Kubernetes provides a pod's IPv6 address without brackets.
         if (!text.StartsWith('[') && IPAddress.TryParse(text, out var address) && address.AddressFamily == AddressFamily.InterNetworkV6) text = $"[{text}]";
         var hasScheme = text.Contains("://", StringComparison.Ordinal);
         if (Uri.TryCreate(hasScheme ? text : $"http://{text}", UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https"
@@ -45,14 +47,14 @@ internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
         return null;
     }
 
-    /// <summary>The host of what is advertised; null without that.</summary>
+    /// <summary>Returns the host of the advertised address, or null if none is advertised.</summary>
     public static string? HostOf(string? advertised) => advertised is null ? null : new Uri(AddressOf(advertised, null)).Host;
 
     /// <summary>
-    /// The address that a node tells the others: what is advertised, completed by what it listens on; without one the listener's
-    /// own, by the machine's name where it listens on all of its addresses.
+    /// Returns the address that a node publishes to the other nodes. The listener supplies the missing parts of the advertised address. If none is
+    /// advertised, the result is the listener's address, with the machine name in place of a wildcard host.
     /// </summary>
-    /// <param name="listening">Where the API listens, such as http://127.0.0.1:8000; null while it does not.</param>
+    /// <param name="listening">The address of the API listener, such as http://127.0.0.1:8000, or null if it is not listening.</param>
     public static string AddressOf(string? advertised, Uri? listening)
     {
         if (advertised is null)
@@ -66,7 +68,7 @@ internal sealed record NodeRoles(bool Router, bool Shard, bool Api)
         var hasScheme = advertised.Contains("://", StringComparison.Ordinal);
         var given = new Uri(hasScheme ? advertised : $"http://{advertised}");
         var scheme = hasScheme ? given.Scheme : listening?.Scheme ?? "http";
-        // The scheme's own port cannot be told from none: what was written counts.
+        // Uri does not distinguish the scheme's default port from no port, so check the text.
         var hasPort = advertised.TrimEnd('/').EndsWith($":{given.Port}", StringComparison.Ordinal);
         return $"{scheme}://{given.Host}:{(hasPort || listening is null ? given.Port : listening.Port)}";
     }

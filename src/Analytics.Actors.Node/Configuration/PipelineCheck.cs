@@ -6,7 +6,7 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>Checks that a pipeline is compatible with a node's options.</summary>
 internal static class PipelineCheck
 {
-    /// <summary>What only shows when the pipeline and the node's options meet; a starting node checks it too.</summary>
+    /// <summary>Returns the problems that arise only from the combination of the pipeline and the node's options. A node also checks this at startup.</summary>
     public static IReadOnlyList<ConfigurationProblem> Compare(string pipelinePath, PipelineConfiguration pipeline, NodeOptions node)
     {
         var problems = new ConfigurationProblems(pipelinePath);

@@ -14,7 +14,7 @@ internal static class PoolOptions
 
     private static readonly string[] Keys = [".processes", ".threads", ".memoryBytes"];
 
-    /// <returns>Calls at once, and the processes of a module, by pool.</returns>
+    /// <returns>The concurrent call limit and the per-module worker limits of each pool.</returns>
     public static (IReadOnlyDictionary<string, int> Calls, IReadOnlyDictionary<string, WorkerLimits> Workers) Read(ConfigurationObject section)
     {
         var calls = new OrderedDictionary<string, int>(StringComparer.Ordinal) { [Default] = Environment.ProcessorCount };
@@ -39,7 +39,7 @@ internal static class PoolOptions
         return (calls, workers);
     }
 
-    // One key of a pool, from outside the file: pools.lumina.processes.
+    // An override names a single key of a pool, such as pools.lumina.processes.
     private static string NameOf(string key) =>
         Keys.FirstOrDefault(last => key.EndsWith(last, StringComparison.OrdinalIgnoreCase)) is { } found ? key[..^found.Length] : key;
 }

@@ -10,12 +10,12 @@ internal static class RegistryRules
 
     private static readonly HashSet<string> Known = [.. typeof(SchemaRegistryConfig.PropertyNames).GetFields().Select(field => (string)field.GetValue(null)!)];
 
-    /// <summary>Why an option may not have a value; null where it may.</summary>
+    /// <summary>Returns the reason why an option must not have this value, or null if the value is allowed.</summary>
     public static string? Check(string name, string value)
     {
         if (!Known.Contains(SchemaRegistry.NameOf(name)))
             return $"unknown schema registry option. Valid options: {string.Join(", ", Known.Select(known => known[Prefix.Length..]))}";
-        // Without one that client does not ask at all.
+        // With zero retries, the client sends no request at all.
         if (SchemaRegistry.NameOf(name) == Prefix + "max.retries" && value.Trim() == "0") return "must be at least 1";
         return SchemaRegistry.NameOf(name) != Prefix + "url" || value.Split(',').All(IsAddress)
             ? null

@@ -7,14 +7,17 @@ namespace Analytics.Actors.Node.Configuration;
 /// <summary>Reads secrets and recognizes secret values, so that no message, log line or printed configuration reveals one.</summary>
 internal static partial class Secrets
 {
-    /// <summary>What stands in the place of a secret.</summary>
+    /// <summary>The placeholder that replaces a secret.</summary>
     public const string Masked = "***";
 
     private const long FileBytesMax = 1024 * 1024;
 
-    /// <summary>What stands at a key, such as <c>token</c>, or in the file that <c>tokenFile</c> names; null where there is none, or it is refused.</summary>
-    /// <param name="form">What it must be.</param>
-    /// <param name="flawOf">What is wrong with a text, or nothing where the form says it; null: it is right.</param>
+    /// <summary>
+    /// Reads a secret from a key such as <c>token</c>, or from the file that <c>tokenFile</c> names. Returns null if the secret is missing or invalid.
+    /// </summary>
+    /// <param name="form">A description of the valid format.</param>
+    /// <param name="flawOf">Returns null for a valid text. Otherwise it returns the reason, or an empty string if the format description is
+    /// sufficient.</param>
     public static string? Read(ConfigurationObject section, string key, string form, Func<string, string?> flawOf)
     {
         var (given, file) = (section.Find(key), section.Find($"{key}File"));
@@ -37,7 +40,7 @@ internal static partial class Secrets
         return null;
     }
 
-    /// <summary>The text of a file with tokens or keys; null (and a problem) where it cannot be read.</summary>
+    /// <summary>Reads a token or key file. If the file is unreadable, it reports a problem and returns null.</summary>
     public static string? ReadFile(ConfigurationValue value, string path)
     {
         try
@@ -54,13 +57,13 @@ internal static partial class Secrets
         return null;
     }
 
-    /// <summary>Whether the value of a key (with or without its sections) is a secret. Misspelt names count too.</summary>
+    /// <summary>Returns whether a key, with or without its sections, holds a secret. Misspelled names also match.</summary>
     public static bool IsSecret(string path) => SecretName().IsMatch(path);
 
-    /// <summary>The value as it may be printed: masked where its key is a secret's, else with masked passwords inside.</summary>
+    /// <summary>Returns the printable form of a value. A secret is masked entirely. In any other value, embedded passwords are masked.</summary>
     public static string Show(string path, string value) => IsSecret(path) ? Masked : MaskInside(value);
 
-    /// <summary>A text with the passwords of URLs and of <c>key=value</c> lists masked.</summary>
+    /// <summary>Masks the passwords in URLs and in <c>key=value</c> lists.</summary>
     public static string MaskInside(string text)
     {
         text = UrlPassword().Replace(text, $"$1:{Masked}@");
@@ -72,7 +75,7 @@ internal static partial class Secrets
         RegexOptions.IgnoreCase)]
     private static partial Regex SecretName();
 
-    // Up to the last @: a password may hold one.
+    // Matches up to the last @, because a password may contain that character.
     [GeneratedRegex(@"^(\s*[A-Za-z][A-Za-z0-9+.-]*:/*[^:@/]*):.*@", RegexOptions.Singleline)]
     private static partial Regex UrlPassword();
 

@@ -11,7 +11,7 @@ internal sealed record OriginOptions(IReadOnlyList<string> Origins, bool AllowsC
 
     private static readonly string[] Keys = ["origins", "credentials"];
 
-    /// <param name="isOpen">Nobody has to say who asks.</param>
+    /// <param name="isOpen">Whether authentication is disabled.</param>
     internal static OriginOptions? Read(ConfigurationObject http, bool isOpen)
     {
         var section = http.Section("cors");
@@ -31,7 +31,7 @@ internal sealed record OriginOptions(IReadOnlyList<string> Origins, bool AllowsC
             if (origins.Count > 1) value!.Reject("\"*\" allows all origins and must be the only entry");
             section.Forbid("credentials", credentials,
                 "must not be true when \"origins\" contains \"*\", because any website could then use its visitors' credentials. List the origins explicitly");
-            // Without credentials a browser on this machine is enough to steer.
+            // Without authentication, any website in a browser on this machine could administer the node.
             if (isOpen) value!.Reject("must not be \"*\" when authentication is disabled. List the origins, or set \"http.tokens\" or \"http.jwt\"");
         }
 

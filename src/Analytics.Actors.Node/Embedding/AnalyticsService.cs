@@ -24,7 +24,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ShrinkEvery = TimeSpan.FromSeconds(5);
 
-    // Of the time that the host gives all that it stops.
+    // The node's share of the host's total shutdown timeout.
     private const double StopShare = 0.9;
 
     private readonly IReadOnlyList<IModule> modules;
@@ -39,7 +39,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     private Task starting = Task.CompletedTask;
     private Timer? shrinking;
 
-    /// <param name="modules">All that the application has registered.</param>
+    /// <param name="modules">All modules that the application has registered.</param>
     public AnalyticsService(
         IOptions<AnalyticsOptions> options, IEnumerable<IModule> modules, IOptions<HostOptions> host, IHostApplicationLifetime lifetime, ILoggerFactory logging,
         IServiceProvider services, IEnumerable<IBatchHandler> handlers)
@@ -50,14 +50,14 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         logger = logging.CreateLogger("Analytics.Actors.Node");
     }
 
-    /// <summary>Null before the start.</summary>
+    /// <summary>The node, or null before startup.</summary>
     public NodeHost? Node => served?.Host;
 
-    /// <exception cref="BadArgumentsException">The configuration is wrong; the message says what, where, and what would be right.</exception>
+    /// <exception cref="BadArgumentsException">The configuration is invalid. The message names the value, its location and what is expected.</exception>
     public NodePlan Plan() =>
         NodePlan.Of(ApplicationConfiguration.Read(options, services.GetService<IConfiguration>(), services.GetRequiredService<IHostEnvironment>()));
 
-    /// <summary>The node of this application with another number of shards; see <see cref="Resharder"/>.</summary>
+    /// <summary>Changes the number of shards of this application's node. See <see cref="Resharder"/>.</summary>
     public async Task<int> ReshardAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> passedOver, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(shards);
@@ -79,13 +79,13 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     {
         var plan = Plan();
         var stopLimit = host.ShutdownTimeout * StopShare;
-        // One below zero is none.
+        // A negative timeout means no limit.
         if (stopLimit > TimeSpan.Zero && plan.Options.StopDeadline > stopLimit) plan = plan with { Options = plan.Options with { StopDeadline = stopLimit } };
         var effective = plan.Options.Describe().Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !WithoutEffect().Any(section => line.StartsWith(section, StringComparison.Ordinal)));
         logger.EffectiveConfiguration(string.Join('\n', effective));
         served = new ServedNode(plan, logging, modules, options.Serves, options.Akka is { } extend ? akka => extend(akka, services) : null);
-        // The heap is the application's; these buffers are not.
+        // The application manages the heap, but the node must shrink its own buffer pool.
         shrinking = new Timer(_ => BufferPool.Shared.Shrink(), null, ShrinkEvery, ShrinkEvery);
         starting = StartNodeAsync(served);
         if (await Task.WhenAny(starting, Task.Delay(StartTimeout, cancellationToken)).ConfigureAwait(false) == starting) await starting.ConfigureAwait(false);
@@ -110,14 +110,14 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         var end = node.Ending.IsCompleted
             ? await node.Ending.ConfigureAwait(false)
             : new ShutdownReason(true, node.RecordFailure ?? node.FailureReason ?? "A processing loop ended unexpectedly.");
-        // Whatever the application does then: the others take its shards.
+        // Stop the node so that other nodes take over its shards, regardless of how the application reacts.
         await node.StopAsync().ConfigureAwait(false);
         if (end.IsFailure) throw Failed($"The node stopped because of a failure: {end.Reason}");
-        // Somebody who tells a node to leave waits for its process to end.
+        // An operator who asks a node to leave waits for its process to exit.
         if (EndsApplication) lifetime.StopApplication();
     }
 
-    /// <summary>Stops the node in order, within its deadline; the node logs what was not finished.</summary>
+    /// <summary>Stops the node gracefully within its deadline. The node logs any unfinished work.</summary>
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         await stopping.CancelAsync().ConfigureAwait(false);
@@ -147,14 +147,14 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 
     private bool EndsApplication => host.BackgroundServiceExceptionBehavior == BackgroundServiceExceptionBehavior.StopHost;
 
-    // The host would end as if all were well, and whoever watches over the process would not start it anew.
+    // Without an exit code, the host would exit successfully and the supervisor would not restart the process.
     private InvalidOperationException Failed(string reason)
     {
         if (EndsApplication) Environment.ExitCode = 1;
         return new InvalidOperationException(reason);
     }
 
-    // The log, the heap and what is told to others are the application's.
+    // The application controls logging, the heap and telemetry export.
     private string[] WithoutEffect() =>
         ["log.", "limits.hugePages", "telemetry.endpoint", .. options.Serves ? Array.Empty<string>() : ["http.", "metrics.", "grpc.", "advertise"]];
 

@@ -11,7 +11,7 @@ internal static class ApplicationConfiguration
 {
     private const int SectionRank = 1, CodeRank = 2;
 
-    /// <param name="configuration">The application's own; null: it has none.</param>
+    /// <param name="configuration">The application's configuration, or null if it has none.</param>
     public static NodeOptionsResult Read(AnalyticsOptions options, IConfiguration? configuration, IHostEnvironment environment)
     {
         var contentRoot = environment.ContentRootPath;
@@ -34,7 +34,7 @@ internal static class ApplicationConfiguration
         var children = section.GetChildren().ToList();
         if (path.Length > 0 && IsList(children)) given.Add(new ConfigurationOverride(path, List(children).ToJsonString(), Origin(section), SectionRank));
         else if (children.Count > 0) children.ForEach(child => Add(child, path.Length == 0 ? child.Key : $"{path}.{child.Key}", given));
-        // An empty list or section has an empty text.
+        // An empty list or section has an empty string as its value.
         else if (path.Length > 0 && section.Value is { Length: > 0 } text) given.Add(new ConfigurationOverride(path, text, Origin(section), SectionRank));
     }
 
@@ -48,7 +48,7 @@ internal static class ApplicationConfiguration
     {
         var children = section.GetChildren().ToList();
         if (IsList(children)) return List(children);
-        // Applications begin their keys with capitals, and a node's file does not.
+        // Application keys start with an uppercase letter, but node configuration keys do not.
         return children.Count == 0
             ? JsonValue.Create(section.Value)
             : new JsonObject(children.Select(child => KeyValuePair.Create($"{char.ToLowerInvariant(child.Key[0])}{child.Key[1..]}", Node(child))));

@@ -18,10 +18,10 @@ internal sealed class ApplicationLogging(ILoggerFactory application) : ILoggerFa
 
     public void Dispose()
     {
-        // The application's factory is the application's.
+        // The application owns and disposes its factory.
     }
 
-    // The node's own web server tells of each request, its health checks of each look.
+    // The node's web server would log every request, and its health checks would log every probe.
     private static LogLevel LowestOf(string category) =>
         category.StartsWith("Microsoft.Extensions.Diagnostics.HealthChecks", StringComparison.Ordinal) ? LogLevel.None
         : category.StartsWith("Microsoft.", StringComparison.Ordinal) ? LogLevel.Warning

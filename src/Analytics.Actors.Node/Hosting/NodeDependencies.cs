@@ -13,16 +13,16 @@ namespace Analytics.Actors.Node.Hosting;
 /// <summary>The dependencies of a node other than its options. Tests and the demo supply their own.</summary>
 internal sealed record NodeDependencies
 {
-    /// <summary>Version 1 of the configuration where the store has none yet; else the store's counts.</summary>
+    /// <summary>The pipeline that becomes configuration version 1 if the store has no version yet. Otherwise the stored version applies.</summary>
     public required PipelineConfiguration Pipeline { get; init; }
     public required KafkaClientOptions Kafka { get; init; }
 
     public required CheckpointStore Store { get; init; }
 
-    /// <summary>Modules by name; an enabled module that is not here answers nothing.</summary>
+    /// <summary>The modules by name. An enabled module that is missing here produces no results.</summary>
     public required IReadOnlyDictionary<string, IModule> Modules { get; init; }
 
-    /// <summary>The same for a pipeline, where modules take something of it (code tables); null: <see cref="Modules"/> always.</summary>
+    /// <summary>A factory for modules that depend on the pipeline, such as on its code tables. If null, <see cref="Modules"/> is always used.</summary>
     public Func<PipelineConfiguration, IReadOnlyDictionary<string, IModule>>? ModulesOf { get; init; }
     public required ILoggerFactory Logging { get; init; }
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -39,7 +39,7 @@ internal sealed record NodeDependencies
     /// <summary>The minimum timeout for queries to the shard loop and to other nodes. Tests raise it because they share their machine.</summary>
     public TimeSpan MinQueryTimeout { get; init; }
 
-    /// <summary>Adds to the actor system of the cluster: extensions, actors, settings of Akka's own.</summary>
+    /// <summary>A callback that adds extensions, actors or Akka settings to the cluster's actor system.</summary>
     public Action<AkkaConfigurationBuilder>? Akka { get; init; }
 
     /// <summary>See <see cref="ShardSettings.ApplyTimes"/>.</summary>

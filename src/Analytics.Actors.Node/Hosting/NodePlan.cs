@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Hosting;
 internal sealed record NodePlan(NodeOptions Options, PipelineConfiguration Pipeline)
 {
     /// <summary>Reads the pipeline that the options name.</summary>
-    /// <exception cref="BadArgumentsException">Something is wrong with one of them; the message says all of it, a line each.</exception>
+    /// <exception cref="BadArgumentsException">The options or the pipeline are invalid. The message lists all problems, one per line.</exception>
     public static NodePlan Of(NodeOptionsResult reading)
     {
         if (reading.Options is not { } options) throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));

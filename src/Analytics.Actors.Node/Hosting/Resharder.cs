@@ -27,10 +27,10 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
 
     /// <param name="passedOver">See <see cref="Resharding.Run"/>.</param>
-    /// <param name="tell">Hears what is waited for.</param>
-    /// <returns>The number of shards before.</returns>
-    /// <exception cref="ReshardRefusedException">It cannot be done, or not within the limit.</exception>
-    /// <exception cref="StoreRefusedException">Nodes are connected, or there is no store.</exception>
+    /// <param name="tell">Receives progress messages that name what is being waited for.</param>
+    /// <returns>The previous number of shards.</returns>
+    /// <exception cref="ReshardRefusedException">Resharding is impossible or did not finish within the limit.</exception>
+    /// <exception cref="StoreRefusedException">Nodes are connected, or the store does not exist.</exception>
     public async Task<int> RunAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> passedOver, Action<string> tell, CancellationToken stop)
     {
         var begun = time.GetTimestamp();
@@ -47,7 +47,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
         for (IReadOnlyList<string> last = []; ;)
         {
             var pipeline = await AlignAsync(before, shards, RequireTime, tell, stop).ConfigureAwait(false);
-            // Something may have come due in the last moment, or the node was not left its time.
+            // Work may have become due at the last moment, or the node may not have had enough time to stop.
             var missing = await WithRowsAsync(rows => Resharding.Run(rows, pipeline, shards, passedOver), stop).ConfigureAwait(false);
             if (missing.Count == 0) return before;
             if (missing.SequenceEqual(last))
@@ -71,7 +71,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
     private async Task<Core.Pipeline.PipelineConfiguration> AlignAsync(
         int before, int shards, Action<string> requireTime, Action<string> tell, CancellationToken stop)
     {
-        // It is alone: nobody else is to find it, and nobody is to be waited for.
+        // The temporary node runs alone. No other node may discover it, and it waits for no other node.
         var alone = options with
         {
             NodeId = NodeId, Shards = before, Roles = NodeRoles.All, Advertise = null,
@@ -113,7 +113,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
             }
 
             await node.StopAsync().ConfigureAwait(false);
-            // It is not missed.
+            // Remove the temporary node, so that it is not reported as missing.
             await parts.Store.ForgetNodeAsync(NodeId, stop).ConfigureAwait(false);
             return node.Pipeline;
         }
@@ -129,7 +129,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
             : string.Create(invariant, $"{waits.Calls:#,0} running calls, {waits.Outputs:#,0} outputs and {waits.Messages:#,0} messages in flight");
     }
 
-    // Partition i of a keyed topic is read by shard i alone.
+    // Only shard i reads partition i of a keyed topic.
     private async Task RequireKeyedPartitionsAsync(ShardSettings settings, KafkaClientOptions kafka, int shards)
     {
         var keyed = settings.KeyedTopics.Select(topic => topic.Name).ToList();

@@ -9,7 +9,7 @@ internal sealed class StopDeadline(TimeSpan whole, TimeProvider time)
 {
     private readonly long begun = time.GetTimestamp();
 
-    /// <summary>What is left until so much of the whole has passed; a little where nothing is, so that what needs no time is done.</summary>
+    /// <summary>Returns the time until this share of the total has elapsed. The result has a small minimum, so that quick steps still complete.</summary>
     public TimeSpan Until(double share)
     {
         var left = whole * share - time.GetElapsedTime(begun);
@@ -17,7 +17,7 @@ internal sealed class StopDeadline(TimeSpan whole, TimeProvider time)
         return left > least ? left : least;
     }
 
-    /// <summary>Waits for the tasks, null is none; true where all have ended in time. What fails has ended.</summary>
+    /// <summary>Waits for the tasks and returns true if all ended in time. Null tasks are ignored, and a failed task counts as ended.</summary>
     public async Task<bool> WithinAsync(double share, params Task?[] tasks)
     {
         var all = Task.WhenAll(tasks.OfType<Task>());

@@ -18,7 +18,7 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
 
     private static readonly IReadOnlyDictionary<string, int> NoCounts = new Dictionary<string, int>();
 
-    /// <summary>Opens the store, once no node of an earlier release uses it.</summary>
+    /// <summary>Opens the store as soon as no node of an earlier release uses it.</summary>
     public async Task<StoreIdentity> OpenStoreAsync()
     {
         StoreIdentity? identity = null;
@@ -38,8 +38,8 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
     }
 
     /// <summary>
-    /// Makes the topics ready that a pipeline writes to. After a reboot a node may well be there before its brokers. One that has never worked says at
-    /// once that they do not answer: their address may be wrong.
+    /// Prepares the output topics of a pipeline. It waits for the brokers, because a node may start before them after a reboot. On the first start it fails
+    /// immediately, because the broker address may be wrong.
     /// </summary>
     public async Task<FoundTopics> FindTopicsAsync(OutputTopics topics, PipelineConfiguration pipeline, bool hasWorked)
     {
@@ -63,8 +63,8 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
         }
     }
 
-    /// <summary>Turns what an earlier release has left into a store of today.</summary>
-    /// <returns>The version of the configuration that counts from here on.</returns>
+    /// <summary>Upgrades the state of an earlier release to the current store format.</summary>
+    /// <returns>The configuration version that applies after the upgrade.</returns>
     public async Task<long> UpgradeAsync(ShardSettings settings, PositionLookup lookup, ClientLog log)
     {
         logger.StoreUpgraded();
@@ -84,8 +84,8 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
         }
     }
 
-    /// <summary>Waits until no cluster with another database is in the group.</summary>
-    /// <param name="topics">Those that the node is to read.</param>
+    /// <summary>Waits until no cluster with a different database uses the group.</summary>
+    /// <param name="topics">The topics that the node will read.</param>
     public Task AwaitOtherStoresAsync(PositionLookup lookup, IReadOnlyList<string> topics, ShardSettings settings) => AwaitOthersAsync(async () =>
     {
         try
@@ -99,12 +99,12 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
         }
         catch (BrokerUnavailableException)
         {
-            // A group that cannot be asked has told nobody of itself either.
+            // If the group cannot be queried, no other node can have published a claim in it either.
             return null;
         }
     });
 
-    /// <param name="findAsync">Who is in the way, and what to do; null: nobody.</param>
+    /// <param name="findAsync">Returns a message that names the conflicting nodes and the remedy, or null if there are none.</param>
     private async Task AwaitOthersAsync(Func<Task<string?>> findAsync)
     {
         for (var told = ""; await findAsync().ConfigureAwait(false) is { } reason; told = reason)

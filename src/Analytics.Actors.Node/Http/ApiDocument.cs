@@ -25,7 +25,7 @@ internal static class ApiDocument
         return reader.ReadToEnd();
     }
 
-    // Orders say so; what stands for an id is written large.
+    // Routes other than GET are prefixed with their method, and the id placeholder is written in uppercase.
     private static JsonArray Contents(JsonNode document) => new(
     [
         .. from path in document["paths"]!.AsObject()

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Node.Http;
 /// </summary>
 internal static class DashboardPage
 {
-    // Only our own files, only our own API, nobody's frame.
+    // Allows only the node's own files and API, and forbids framing.
     private const string Policy =
         "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; "
             + "frame-ancestors 'none'";

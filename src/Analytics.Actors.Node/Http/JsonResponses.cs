@@ -27,17 +27,17 @@ internal static class JsonResponses
 
     private const string ContentType = "application/json; charset=utf-8";
 
-    // Ids and payloads are people's words: they stay readable. The type says that this is no page.
+    // Ids and payloads contain user text, which should stay readable. Relaxed escaping is safe, because the content type is not HTML.
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static IResult Json(JsonNode answer, int status = StatusCodes.Status200OK) => Text(answer.ToJsonString(Readable), status);
 
-    /// <summary>JSON that is written already.</summary>
+    /// <summary>Returns a response with JSON that is already serialized.</summary>
     public static IResult Text(string json, int status = StatusCodes.Status200OK) => Results.Text(json, ContentType, statusCode: status);
 
     public static IResult Error(int status, string message) => Json(new JsonObject { ["error"] = message }, status);
 
-    /// <summary>The number of items that a request asks for.</summary>
+    /// <summary>Returns the number of items that a request asks for.</summary>
     public static int Limit(HttpRequest request, int unlessGiven, int most = MaxItems)
     {
         if (!request.Query.TryGetValue("limit", out var given)) return unlessGiven;
@@ -46,7 +46,7 @@ internal static class JsonResponses
             : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"limit: value \"{given}\": must be a number from 1 to {most}");
     }
 
-    /// <summary>How a request is answered that ended so.</summary>
+    /// <summary>Maps an exception to the status and message of its response.</summary>
     public static (int Status, string Why) Explain(Exception failure) => failure switch
     {
         RequestRefusedException refused => (refused.Status, refused.Message),
@@ -56,7 +56,7 @@ internal static class JsonResponses
         _ => (StatusCodes.Status500InternalServerError, "The request failed with an internal error. See the node's log for the cause."),
     };
 
-    /// <summary>Whatever goes wrong, or is not there, is answered as JSON.</summary>
+    /// <summary>Adds middleware that returns all errors, including unknown routes, as JSON.</summary>
     public static void UseJsonErrors(WebApplication application)
     {
         var logger = application.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Analytics.Actors.Http");
@@ -89,7 +89,7 @@ internal static class JsonResponses
                 await Error(StatusCodes.Status405MethodNotAllowed, $"This route does not allow {context.Request.Method}. GET /api/v1 lists all routes.")
                     .ExecuteAsync(context).ConfigureAwait(false);
         });
-        // After the errors, so that routing happens inside of them.
+        // Routing comes after the error middleware, so that routing errors are handled too.
         application.UseRouting();
     }
 }

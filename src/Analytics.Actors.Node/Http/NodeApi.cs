@@ -67,7 +67,7 @@ internal static class NodeApi
     {
         var own = await health.DescribeAsync();
         if (ClusterRoutes.IsForNode(context.Request)) return NodeHealth.Respond(own);
-        // Also one that is unhealthy has answered.
+        // An unhealthy node's response also counts, whatever its HTTP status.
         var (answers, silent) = await peers.AskAllAsync("/health", answer => answer.Body["status"] is not null, context.RequestAborted);
         ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
         return NodeHealth.Respond(
@@ -123,7 +123,6 @@ internal static class NodeApi
         return answers;
     }
 
-    /// <summary>The module that a request names.</summary>
     internal static ModuleConfiguration ModuleOf(INodeInfo node, string name, int unlessThere = StatusCodes.Status400BadRequest) =>
         node.Pipeline.Modules.GetValueOrDefault(name) ?? throw new RequestRefusedException(unlessThere,
             $"module: value \"{name}\": is not in the pipeline (\"analytics config apply FILE\" adds a module while the nodes run)"

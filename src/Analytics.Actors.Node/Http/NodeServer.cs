@@ -36,10 +36,10 @@ internal sealed class EndpointUnavailableException(string message, Exception? in
 /// </summary>
 internal sealed class NodeServer : IAsyncDisposable
 {
-    // What is being answered may finish; an open connection of a browser must not hold up the node's stop.
+    // Requests in progress may finish, but an open browser connection must not delay the node's shutdown.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
 
-    // A scrape waits so long for the loops, then it gets what was known before.
+    // A scrape waits this long for the loops, and then returns the previous values.
     private static readonly TimeSpan SampleLimit = TimeSpan.FromSeconds(2);
 
     private readonly NodeHost host;
@@ -64,21 +64,20 @@ internal sealed class NodeServer : IAsyncDisposable
         logger = logging.CreateLogger("Analytics.Actors.Http");
     }
 
-    /// <summary>Where the API, health and the dashboard are, with the port that was really taken; null before the start.</summary>
+    /// <summary>The address of the API, health routes and dashboard, with the port that was actually bound. Null before the start.</summary>
     public Uri? Address { get; private set; }
 
-    /// <summary>Where /metrics is; null before the start.</summary>
+    /// <summary>The address of the /metrics listener. Null before the start.</summary>
     public Uri? MetricsAddress { get; private set; }
 
-    /// <summary>Where gRPC is answered; null: nowhere, or before the start.</summary>
+    /// <summary>The address of the gRPC listener. Null before the start, or if the node does not serve gRPC.</summary>
     public Uri? GrpcAddress { get; private set; }
 
-    /// <summary>What the API answers, route by route; empty before the start.</summary>
+    /// <summary>The routes of the API. Empty before the start.</summary>
     internal IReadOnlyList<Endpoint> Routes => api is null ? [] : [.. ((IEndpointRouteBuilder)api).DataSources.SelectMany(source => source.Endpoints)];
 
-    /// <exception cref="EndpointUnavailableException">
-    /// One of the ports is taken, the address is not this machine's or reaches beyond it unprotected, or a certificate cannot be used.
-    /// </exception>
+    /// <exception cref="EndpointUnavailableException">A port is in use, an address is not local or is exposed without protection, or a certificate is
+    /// unusable.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
         var access = node.Options.Access;
@@ -113,7 +112,7 @@ internal sealed class NodeServer : IAsyncDisposable
             logger.TokensWithoutTls(Address);
     }
 
-    /// <summary>Stops listening; what is being answered gets a moment to end.</summary>
+    /// <summary>Stops listening, after a short grace period for requests in progress.</summary>
     public async Task StopAsync()
     {
         foreach (var application in new[] { api, metrics, engine })
@@ -150,7 +149,7 @@ internal sealed class NodeServer : IAsyncDisposable
         var access = node.Options.Access;
         if (access.CheckHost(endpoint.Host, false) is { } notThere) throw new EndpointUnavailableException($"grpc.host: value \"{endpoint.Host}\": {notThere}");
         invoker = new ModuleInvoker(node, StationFinder.Of(node, peers!), node.Options.Grpc.CallsAtOnce);
-        // With TLS the protocol is negotiated.
+        // With TLS, the protocol is negotiated.
         var shared = tls is null ? new SharedPort() : null;
         var health = NodeHealth.Of(node);
         engine = Build(endpoint, new AccessGate(access with { Cors = null }, authorizer!, false), shared,
@@ -162,7 +161,7 @@ internal sealed class NodeServer : IAsyncDisposable
         }
         catch (EndpointUnavailableException taken) when (!node.Options.Grpc.IsPortGiven)
         {
-            // Nobody has asked for it.
+            // The user did not configure the gRPC port, so the node runs without gRPC.
             logger.GrpcNotStarted(taken.Message);
         }
     }
@@ -179,8 +178,7 @@ internal sealed class NodeServer : IAsyncDisposable
 
     private WebApplication Build(EndpointOptions endpoint, AccessGate gate, SharedPort? shared = null, Action<IServiceCollection>? add = null)
     {
-        // Empty, not slim: nothing of this is configured by files, environment or arguments of ASP.NET, and a signal is the
-        // node's affair alone.
+        // The empty builder ignores the files, environment variables and arguments of ASP.NET, unlike the slim builder. Only the node handles signals.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = typeof(NodeServer).Assembly.GetName().Name });
         builder.Services.AddSingleton(logging);
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
@@ -190,7 +188,7 @@ internal sealed class NodeServer : IAsyncDisposable
         builder.Services.AddCors();
         builder.WebHost.UseKestrelCore();
         if (endpoint.OrAnyPort) builder.WebHost.UseSockets(sockets => sockets.CreateBoundListenSocket = TakePortOrAny);
-        // Behind the server's own, which is only there where there is none yet.
+        // Register this factory after Kestrel's default, because Kestrel adds its default only if no factory exists yet.
         if (shared is not null) builder.Services.AddSingleton<IConnectionListenerFactory>(shared);
         if (tls is not null) builder.WebHost.UseKestrelHttpsConfiguration();
         builder.WebHost.ConfigureKestrel(kestrel =>
@@ -199,7 +197,7 @@ internal sealed class NodeServer : IAsyncDisposable
             kestrel.Limits.MaxConcurrentConnections = 256;
             kestrel.Limits.MaxRequestBodySize = 4 * 1024 * 1024;
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
-            // gRPC refuses a message by the length that stands before it, and says so; here it would be cut off without a word.
+            // gRPC rejects an oversized message by its length prefix and reports an error. Kestrel's limit would truncate the message silently.
             if (add is not null) kestrel.Limits.MaxRequestBodySize = null;
             Listen(kestrel, endpoint, shared);
         });
@@ -211,7 +209,7 @@ internal sealed class NodeServer : IAsyncDisposable
 
     private void Listen(KestrelServerOptions kestrel, EndpointOptions endpoint, SharedPort? shared)
     {
-        // "localhost" means both loopback addresses, which cannot agree on a free port: then it is the first of them.
+        // "localhost" means both loopback addresses, which cannot share a dynamically chosen port. In that case, listen only on IPv4.
         if (endpoint.Host != "localhost") kestrel.Listen(IPAddress.Parse(endpoint.Host), endpoint.Port, Configure);
         else if (endpoint.Port == 0 || endpoint.OrAnyPort) kestrel.Listen(IPAddress.Loopback, endpoint.Port, Configure);
         else kestrel.ListenLocalhost(endpoint.Port, Configure);
@@ -224,7 +222,7 @@ internal sealed class NodeServer : IAsyncDisposable
         }
     }
 
-    // Several may be bound to one port: only who listens has it.
+    // Several sockets can bind to the same port, so only a successful Listen reserves the port.
     private static Socket TakePortOrAny(EndPoint wanted)
     {
         Socket? socket = null;

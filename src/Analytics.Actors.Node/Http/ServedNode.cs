@@ -9,14 +9,14 @@ namespace Analytics.Actors.Node.Http;
 /// <summary>Bundles a node, its configured store and, optionally, its HTTP server. It disposes the server first and the store last.</summary>
 internal sealed class ServedNode : IAsyncDisposable
 {
-    // A database that answers nothing is not waited for: the process ends.
+    // Do not wait for an unresponsive database, because the process is exiting.
     private static readonly TimeSpan CloseLimit = TimeSpan.FromSeconds(2);
 
     private readonly CheckpointStore store;
     private readonly NodeServer? server;
 
-    /// <param name="modules">Known beside the built-in ones.</param>
-    /// <param name="isServed">It listens, as its options say.</param>
+    /// <param name="modules">The modules to register in addition to the built-in modules.</param>
+    /// <param name="isServed">Whether the node listens on its configured endpoints.</param>
     /// <param name="akka">See <see cref="NodeDependencies.Akka"/>.</param>
     public ServedNode(
         NodePlan plan, ILoggerFactory logging, IReadOnlyList<IModule> modules, bool isServed = true, Action<AkkaConfigurationBuilder>? akka = null)
@@ -28,11 +28,11 @@ internal sealed class ServedNode : IAsyncDisposable
 
     public NodeHost Host { get; }
 
-    /// <summary>Starts everything.</summary>
-    /// <exception cref="EndpointUnavailableException">It cannot listen where it is told to.</exception>
+    /// <summary>Starts the server and then the node.</summary>
+    /// <exception cref="EndpointUnavailableException">The node cannot listen on a configured endpoint.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
-        // First of all, so that a node that starts slowly can be seen starting.
+        // Start the server first, so that clients can observe a slow startup.
         if (server is not null) await server.StartAsync(cancellation).ConfigureAwait(false);
         await Host.StartAsync(cancellation).ConfigureAwait(false);
     }

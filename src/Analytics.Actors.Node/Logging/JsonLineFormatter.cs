@@ -41,7 +41,7 @@ internal sealed class JsonLineFormatter : ITextFormatter
         output.Write('\n');
     }
 
-    /// <summary>The message with its values, texts without quotes.</summary>
+    /// <summary>Renders the message with its values. Strings are not quoted.</summary>
     public static string RenderMessage(LogEvent logEvent)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture);
@@ -74,7 +74,7 @@ internal static class LogProperties
         var other => other.ToString(null, CultureInfo.InvariantCulture),
     };
 
-    /// <summary>A number as it is, a time span in seconds; null for anything that JSON has no number for.</summary>
+    /// <summary>Returns a number unchanged and a time span in seconds. Returns null for a value that is not a valid JSON number.</summary>
     public static double? Seconds(LogEvent logEvent, string name)
     {
         if (logEvent.Properties.GetValueOrDefault(name) is not ScalarValue scalar) return null;

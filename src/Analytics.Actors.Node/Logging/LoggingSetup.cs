@@ -14,8 +14,8 @@ namespace Analytics.Actors.Node.Logging;
 /// </summary>
 internal static class LoggingSetup
 {
-    /// <summary>Makes the logger factory of a node, writing to standard output; disposing of it closes the file.</summary>
-    /// <exception cref="IOException">The log file cannot be written; the message names it.</exception>
+    /// <summary>Creates a logger factory that writes to standard output. Disposing the factory closes the log file.</summary>
+    /// <exception cref="IOException">The log file is not writable. The message names the file.</exception>
     public static ILoggerFactory Create(LogOptions options) => Create(options, Console.Out, isTerminal: !Console.IsOutputRedirected);
 
     internal static ILoggerFactory Create(LogOptions options, TextWriter console, bool isTerminal)
@@ -32,18 +32,18 @@ internal static class LoggingSetup
                 fileSizeLimitBytes: options.FileBytesMax, rollOnFileSizeLimit: true, retainedFileCountLimit: options.FilesKept);
         }
 
-        // The filters are Microsoft's, so that a message below the level is not even built; AddSerilog would switch them off.
+        // Microsoft's filters prevent messages below the level from being built at all. AddSerilog would disable these filters.
         var root = serilog.CreateLogger();
         return LoggerFactory.Create(builder => builder
             .SetMinimumLevel(options.Level)
             .AddFilter("Microsoft.AspNetCore", options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning)
             .AddFilter("Microsoft.Hosting", options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning)
-            // It tells of each look at a node that is starting.
+            // This category logs every health probe of a starting node.
             .AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.None)
             .AddProvider(new SerilogLoggerProvider(root, dispose: true)));
     }
 
-    // The file sink keeps silent about a file that it cannot open, and every line would be lost.
+    // The file sink fails silently if it cannot open the file, and every line would be lost.
     private static void RequireWritable(string file)
     {
         try

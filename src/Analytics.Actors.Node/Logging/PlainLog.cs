@@ -20,7 +20,7 @@ internal sealed class PlainLog(TextWriter output) : ILoggerProvider, ILogger
         }
         catch (ObjectDisposedException)
         {
-            // Whoever read along has gone.
+            // The reader of the output has gone, so the message is dropped.
         }
     }
 

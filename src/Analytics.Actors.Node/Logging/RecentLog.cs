@@ -19,21 +19,23 @@ internal sealed class RecentLog(TimeProvider time) : ILoggerProvider
 {
     public const int Kept = 2_000, WarningsKept = 500;
 
-    // A stack trace is cut; the console and the file have it whole.
+    // Long stack traces are truncated here. The console and the log file receive the full text.
     private const int MessageMax = 2_000;
 
     private readonly Lock gate = new();
     private readonly Queue<LogLine> lines = new();
 
-    // A log with all details turns over in seconds; what was wrong stays longer.
+    // A verbose log fills the main queue in seconds, so evicted warnings and errors are retained here.
     private readonly Queue<LogLine> warnings = new();
     private long number;
 
-    // Of the web server only what is wrong, as the console has it.
+    // As on the console, only the warnings and errors of the web server are kept.
     public ILogger CreateLogger(string categoryName) =>
         new Writer(this, categoryName, categoryName.StartsWith("Microsoft.", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.Trace);
 
-    /// <summary>The oldest first: those after a number, or where null the newest ones, that are wanted; at most so many.</summary>
+    /// <summary>
+    /// Returns the matching lines after a line number, or the newest matching lines if the number is null. The result is sorted oldest first.
+    /// </summary>
     public IReadOnlyList<LogLine> Take(long? after, int limit, LogLevel lowest, string? station)
     {
         lock (gate)

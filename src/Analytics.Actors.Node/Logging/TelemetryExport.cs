@@ -24,7 +24,7 @@ internal sealed class TelemetryExport : IDisposable
     private const string Grpc = "grpc", Http = "http/protobuf";
     private const string TraceSignal = "TRACES", MetricSignal = "METRICS", LogSignal = "LOGS";
 
-    // A collector that does not answer does not hold up the end.
+    // An unresponsive collector must not delay the shutdown.
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(3);
 
     private readonly OpenTelemetrySdk sdk;
@@ -37,10 +37,10 @@ internal sealed class TelemetryExport : IDisposable
         sdk = OpenTelemetrySdk.Create(builder =>
         {
             builder.Services.AddSingleton<IConfiguration>(new ConfigurationBuilder().AddInMemoryCollection(variables).Build());
-            // The log's own levels have been applied before.
+            // The node's log levels have already filtered these entries.
             builder.Services.AddLogging(log => log.SetMinimumLevel(LogLevel.Trace));
             var version = typeof(TelemetryExport).Assembly.GetName().Version!.ToString(3);
-            // What the environment says of the resource comes before this.
+            // Resource attributes from the environment take precedence over these values.
             builder
                 .ConfigureResource(resource => resource.AddService("analytics", options.Group, version, false, options.NodeId).AddEnvironmentVariableDetector())
                 .WithLogging(null, lines => lines.IncludeFormattedMessage = true)
@@ -53,8 +53,8 @@ internal sealed class TelemetryExport : IDisposable
     }
 
     /// <summary>Starts the export. Returns null if no signal has an endpoint.</summary>
-    /// <param name="logging">Its lines are exported too.</param>
-    /// <param name="environment">The OpenTelemetry variables; null: those of the process.</param>
+    /// <param name="logging">The logger factory whose entries are exported.</param>
+    /// <param name="environment">The OpenTelemetry variables, or null to use the process environment.</param>
     public static TelemetryExport? Begin(NodeOptions options, ILoggerFactory logging, IReadOnlyDictionary<string, string>? environment = null)
     {
         var variables = (environment ?? NodeConfiguration.ProcessEnvironment())
@@ -73,7 +73,7 @@ internal sealed class TelemetryExport : IDisposable
         return endpoints.Count == 0 ? null : new TelemetryExport(options, endpoints, variables, logging);
     }
 
-    /// <summary>Sends what is left.</summary>
+    /// <summary>Flushes the remaining data and stops the export.</summary>
     public void Dispose()
     {
         Task.Run(sdk.Dispose).Wait(EndLimit);
@@ -102,7 +102,7 @@ internal sealed class TelemetryExport : IDisposable
 
         public void Dispose()
         {
-            // It ends with the export.
+            // The exported factory is disposed with the SDK.
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class TelemetryExport : IDisposable
             var told = Interlocked.Read(ref loggedAt);
             if (told != 0 && Stopwatch.GetElapsedTime(told) < Again) return;
             if (Interlocked.CompareExchange(ref loggedAt, Stopwatch.GetTimestamp(), told) != told) return;
-            // The exception, or the server's answer, stands last.
+            // The last payload item is the exception or the server's response.
             var reason = eventData.Payload is [.., { } last] ? last.ToString()! : eventData.EventName ?? "";
             logger.TelemetryNotSent(endpoint.ToString(), reason.Split('\n')[0].TrimEnd());
         }

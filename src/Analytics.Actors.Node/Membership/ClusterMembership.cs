@@ -21,16 +21,16 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // The polling interval during startup, for detecting that another node has formed the cluster or that all shards are running.
     private static readonly TimeSpan FastPoll = TimeSpan.FromMilliseconds(100);
 
-    // After that the nodes are looked up anew: those that were asked may be gone.
+    // After this timeout, the nodes are looked up again, because the contacted nodes may be gone.
     private static readonly TimeSpan JoinLimit = TimeSpan.FromSeconds(3);
 
-    // Who does not answer for a moment may still go on.
+    // A member that is briefly unreachable may still recover.
     private static readonly TimeSpan StrandedAfter = TimeSpan.FromSeconds(3);
 
-    // A shard that is nowhere stays there no longer than that.
+    // Retry starting an unallocated shard after this delay.
     private static readonly TimeSpan StartAgainAfter = TimeSpan.FromSeconds(1);
 
-    // Beyond the time that a shard may take to be handed over. Akka may lose the one actor that places shards, and then every node looks healthy.
+    // The time allowed for shard allocation, in addition to the handoff timeout. Akka may lose the shard coordinator while every node looks healthy.
     private static readonly TimeSpan PlacedWithin = TimeSpan.FromSeconds(10);
 
     private static readonly IReadOnlySet<string> NoShards = new HashSet<string>();
@@ -38,11 +38,11 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // The timeout for a query to the shard coordinator.
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(2);
 
-    // A node that works but whose row grows old has lost the store: others can go on with its shards, and it cannot.
+    // A running node with a heartbeat this old has lost the store. It cannot make progress on its shards, but other nodes can.
     private static readonly TimeSpan StoreLostAfter = TimeSpan.FromSeconds(10);
 
-    // A node that no broker answers leaves its shards to others, if brokers have answered those for a while. Where the brokers are away for all, nobody
-    // leaves: not meanwhile, and not when they are back and some nodes hear of them before others do.
+    // A node that reaches no broker gives up its shards only if other nodes have been connected for a while. So no node leaves during a total broker
+    // outage, or when some nodes reconnect earlier than others.
     internal static readonly TimeSpan BrokersMissedAfter = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan BrokersLostAfter = TimeSpan.FromSeconds(10), PeersConnectedFor = TimeSpan.FromSeconds(5);
 
@@ -64,8 +64,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     private volatile ClusterSystem? current;
     private volatile IClusterExtension? extension;
 
-    /// <param name="seeds">More nodes to ask, beside those that the store names.</param>
-    /// <param name="withoutBrokers">For how long no Kafka broker has answered this node; null before it has asked.</param>
+    /// <param name="seeds">Seed nodes to contact in addition to the nodes in the store.</param>
+    /// <param name="withoutBrokers">Returns the time since a Kafka broker last responded, or null before the first request.</param>
     public ClusterMembership(
         ClusterSystemSettings settings, ClusterRegistrar registrar, IReadOnlyList<DnsEndPoint> seeds, Func<TimeSpan?> withoutBrokers, ILogger logger)
     {
@@ -78,19 +78,19 @@ internal sealed class ClusterMembership : IAsyncDisposable
         createdAt = time.GetTimestamp();
     }
 
-    /// <summary>Ends when the node is a member and every shard of the cluster is run somewhere.</summary>
+    /// <summary>A task that completes when the node is a member and every shard of the cluster is running.</summary>
     public Task Joined => joined.Task;
 
-    /// <summary>The cluster as this node sees it; null while it is no member.</summary>
+    /// <summary>The cluster as this node sees it, or null while the node is not a member.</summary>
     public Cluster? Cluster => registrar.Member.Cluster.Length > 0 ? current?.Cluster : null;
 
-    /// <summary>All members as this node sees them; empty while it is none.</summary>
+    /// <summary>All members as this node sees them. Empty while the node is not a member.</summary>
     public IReadOnlyList<MemberView> Members => Cluster is { } cluster ? MemberView.Of(cluster) : [];
 
-    /// <summary>Why this node is no member; null where it is one.</summary>
+    /// <summary>The reason why this node is not a member, or null if it is a member.</summary>
     public string? Problem { get; private set; } = "the node is starting";
 
-    /// <summary>Joins; shards come once there is somebody to run them.</summary>
+    /// <summary>Starts joining the cluster. Shards are allocated to this node only after <see cref="Attach"/>.</summary>
     public void Start() => running = Task.Run(RunAsync);
 
     /// <summary>Allows shards to be allocated to this node, and sets the owner that runs them.</summary>
@@ -101,7 +101,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>Sends a message to a shard on any node. The message is lost if this node is not a member.</summary>
     public void Send(ShardMessage message) => current?.Send(message);
 
-    /// <summary>What a fenced owner asks before it takes a shard again: the cluster is whole, and says that this node runs it.</summary>
+    /// <summary>
+    /// Returns whether all members are reachable and the cluster assigns the shard to this node. A fenced owner checks this before it reacquires the shard.
+    /// </summary>
     public async Task<bool> RunsAsync(ShardId shard)
     {
         try
@@ -115,8 +117,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     }
 
     /// <summary>
-    /// Removes a node that was fenced. One that answers is told to leave, which is over in a moment, as it has lost its shards; if it is
-    /// declared down, the others wait until they miss it.
+    /// Removes a fenced node. A reachable node is asked to leave, which is fast because it has lost its shards. Downing it would make the other nodes wait
+    /// for failure detection.
     /// </summary>
     public void Remove(string member)
     {
@@ -128,7 +130,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         }
     }
 
-    /// <summary>Hands all shards over, and leaves.</summary>
+    /// <summary>Hands off all shards and leaves the cluster.</summary>
     public async Task LeaveAsync()
     {
         isLeaving = true;
@@ -136,7 +138,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         await running.ConfigureAwait(false);
     }
 
-    /// <summary>Has the others take over what this node holds, which it cannot hand over.</summary>
+    /// <summary>Downs this node, so that other nodes take over the shards that it cannot hand off.</summary>
     public async Task GiveUpAsync()
     {
         isGivenUp = true;
@@ -187,7 +189,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends when the node is a member, or with the reason for which this incarnation cannot become one.</summary>
+    /// <summary>Completes when the node is a member, or returns the reason why this incarnation cannot join.</summary>
     private async Task<string?> JoinAsync(ClusterSystem system)
     {
         var told = false;
@@ -202,7 +204,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter) return "the node that was handling the join request is gone";
             try
             {
-                // The others let nobody in whose certificate does not stand in a row.
+                // The other nodes admit a node only if its certificate fingerprint is in a heartbeat row.
                 await registrar.RefreshAsync(stopping.Token).ConfigureAwait(false);
                 if (FindIncompatible() is { } other)
                 {
@@ -233,7 +235,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
                         .. seeds.Select(seed => system.At(seed.Host, seed.Port)),
                         .. await system.DiscoverAsync(PollInterval).ConfigureAwait(false),
                     ];
-                    // Who asks itself founds a cluster of its own.
+                    // A node that lists itself as a seed would form a separate cluster.
                     addresses.Remove(system.Cluster.SelfAddress);
                     if (addresses.Count > 0) system.Cluster.JoinSeedNodes(addresses);
                     else patience = FastPoll;
@@ -256,7 +258,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         return null;
     }
 
-    // Only members decide who is gone, and nobody joins before that: without one that answers, those who are joining would wait for ever.
+    // Only full members can down an unreachable node, and no node can join until then. Without a reachable full member, joining nodes would wait forever.
     private static bool IsStranded(Cluster cluster)
     {
         var (members, unreachable) = (cluster.State.Members, cluster.State.Unreachable);
@@ -295,7 +297,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         }
     }
 
-    // Who is too busy to answer runs its shards all the same, and its row says so.
+    // A node that is too busy to respond still runs its shards, and its heartbeat row reports them.
     private bool RowsHaveAll() => registrar.Rows.Where(row => row.IsAlive).Sum(row => row.Entry.Shards) >= settings.Shards;
 
     private static async Task<IReadOnlySet<string>> RunningAsync(ClusterSystem system)
@@ -306,7 +308,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         }
         catch (Exception late) when (late is AskTimeoutException or TaskCanceledException)
         {
-            // The cluster has no coordinator for the moment.
+            // The cluster temporarily has no shard coordinator.
             return NoShards;
         }
     }
@@ -318,7 +320,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         while (true)
         {
             stopping.Token.ThrowIfCancellationRequested();
-            // Without its region it would be a member that runs nothing, and the cluster's oldest may place nothing.
+            // Without its shard region, this member would run no shards. As the oldest member, it could also block shard allocation.
             if (sharding.IsFaulted) await sharding.ConfigureAwait(false);
             if (system.Terminated.IsCompleted) return "this node was partitioned from the other nodes, which continued without it";
             var members = system.Cluster.State.Members.Select(member => ClusterSystem.NameOf(member.UniqueAddress)).ToList();
@@ -328,7 +330,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             try
             {
                 var gone = before.Except(members).ToList();
-                // One that was removed sees all of them go.
+                // A node that was removed sees all other members disappear, and must not record them as removed.
                 if (gone.Count > 0 && members.Contains(system.Address)) await registrar.Store.NoteRemovedAsync(gone, stopping.Token).ConfigureAwait(false);
                 if (rows.Any(row => row.IsAlive && row.Entry.Member.Cluster is { Length: > 0 } other && other != registrar.Member.Cluster)
                     && await registrar.Store.FoundAsync(registrar.Session, registrar.Member.Cluster, stopping.Token)
@@ -337,7 +339,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             }
             catch (StoreUnavailableException)
             {
-                // What the store has to be told, or to say, waits for it.
+                // Keep the departed members, so that the store operations are retried in the next iteration.
                 members = [.. before.Union(members)];
             }
 
@@ -353,7 +355,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         }
     }
 
-    // The others need not wait until they miss it.
+    // Downs this node explicitly, so that the other nodes need not wait for failure detection.
     private async Task DownAsync(ClusterSystem system)
     {
         system.Cluster.Down(system.Cluster.SelfAddress);
@@ -406,7 +408,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     {
         // Only a node whose own heartbeats were punctual for the whole period may judge the others. The registrar can have a different clock.
         if (registrar.SteadyFor < StoreLostAfter || time.GetElapsedTime(createdAt) < StoreLostAfter) return;
-        // Whose member it is says the cluster: a node may have lost the store before it could tell.
+        // Check membership against the cluster state, because a node may have lost the store before it recorded its cluster.
         foreach (var row in rows.Where(row => row.AgeMs > StoreLostAfter.TotalMilliseconds))
         {
             var lost = cluster.State.Members.FirstOrDefault(member => member.Status == MemberStatus.Up

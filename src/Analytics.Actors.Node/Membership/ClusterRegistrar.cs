@@ -29,7 +29,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
 
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(50);
 
-    // A node that has lost the store for a while still speaks with the others.
+    // A node remains trusted for this long after its last heartbeat, so it can reach its peers during a short store outage.
     private const int KnownForMs = 60_000;
 
     private const int MaxUntrusted = 100;
@@ -60,7 +60,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     private long? rowsAt;
     private bool isDisposed;
 
-    // Since when every heartbeat came in time: a node that was cut off itself does not call others vanished.
+    // The start of the current run of punctual heartbeats. A node that was itself disconnected must not report other nodes as vanished.
     private long? steadySince;
 
     public ClusterRegistrar(IClusterStore store, NodeIdentity identity, TimeProvider time, ILogger logger)
@@ -75,16 +75,16 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// <summary>The store, for reading events and shard owners. The node writes its own events through <see cref="Report"/>.</summary>
     public IClusterStore Store { get; }
 
-    /// <summary>This process, among all that had this node's id.</summary>
+    /// <summary>The id that distinguishes this process from other processes with the same node id.</summary>
     public string Session => session;
 
-    /// <summary>How the others reach this node as a member of their cluster.</summary>
+    /// <summary>The details that other cluster members need to reach this node.</summary>
     public MemberEntry Member { get; set; } = MemberEntry.None;
 
-    /// <summary>For how long every heartbeat has come in time, the one that is under way as well.</summary>
+    /// <summary>The time for which all heartbeats have been punctual, including the heartbeat in progress.</summary>
     public TimeSpan SteadyFor => steadySince is { } since && Age?.TotalMilliseconds <= NodeRow.VanishedAfterMs ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
-    /// <summary>All rows as the store last gave them, each with its age by now; empty before the first answer.</summary>
+    /// <summary>The rows last read from the store, with their current ages. Empty before the first heartbeat completes.</summary>
     public IReadOnlyList<NodeRow> Rows
     {
         get
@@ -96,16 +96,16 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         }
     }
 
-    /// <summary>How long ago the store last answered; null: never.</summary>
+    /// <summary>The time since the last successful heartbeat, or null if none has succeeded.</summary>
     public TimeSpan? Age => rowsAt is { } at ? time.GetElapsedTime(at) : null;
 
-    /// <summary>Why the store did not take the last heartbeat; null where it did.</summary>
+    /// <summary>The reason why the last heartbeat failed, or null if it succeeded.</summary>
     public string? StoreFailure => storeFailure;
 
-    /// <summary>Somebody declared this process down: its shards are fenced.</summary>
+    /// <summary>Whether this process was declared down, which fences its shards.</summary>
     public bool IsDown { get; private set; }
 
-    /// <summary>Ends with the reason where this process may not be the node any more: it must end.</summary>
+    /// <summary>A task that completes with the reason when this process may no longer act as the node and must exit.</summary>
     public Task<string> Dismissed => dismissed.Task;
 
     public void Start() => running = Task.Run(RunAsync);
@@ -116,7 +116,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// </summary>
     public async Task<bool> IsTrustedAsync(string fingerprint, CancellationToken cancellation)
     {
-        // A heartbeat that is on its way may have read before the row was written; the next one has not.
+        // A heartbeat in progress may have read the rows before the new row was written, so wait for up to two heartbeats.
         for (var looks = 0; looks < 2 && !IsKnown(fingerprint); looks++)
         {
             var next = Volatile.Read(ref heartbeatDone).Task;
@@ -144,12 +144,12 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         Wake();
     }
 
-    /// <summary>Looks at the store now, and not at the next heartbeat: something hints at news.</summary>
+    /// <summary>Triggers an early heartbeat, for callers that expect a change in the store.</summary>
     public void Wake() => Volatile.Read(ref wake).TrySetResult();
 
     /// <summary>
-    /// Declares a node down in the store, which takes no checkpoint of it any more. One that froze in the middle of a commit holds its shards' rows
-    /// until the database ends its transaction.
+    /// Declares a node down in the store, which then rejects its checkpoints. A node that froze during a commit keeps the locks on its shards' rows until
+    /// the database ends its transaction.
     /// </summary>
     /// <returns>The shards that were fenced.</returns>
     public async Task<IReadOnlyList<ShardId>> FenceAsync(string node, string by, CancellationToken cancellation)
@@ -159,13 +159,13 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         {
             try
             {
-                // Only a row can be declared down, and a node that has just started may have written none yet.
+                // Only a node with a row can be declared down, and a node that has just started may not have written its row yet.
                 await RefreshAsync(cancellation).ConfigureAwait(false);
                 return await Store.FenceNodeAsync(node, by, cancellation).ConfigureAwait(false);
             }
             catch (StoreUnavailableException) when (attempt < Attempts)
             {
-                // Once more: its rows are free by then, or the database is really away.
+                // Retry. By then the row locks are released, unless the database is really unavailable.
             }
         }
     }
@@ -177,7 +177,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         if (!await HeartbeatAsync(cancellation).ConfigureAwait(false)) throw new StoreUnavailableException(storeFailure ?? "The store did not respond.");
     }
 
-    /// <summary>The last word: the node has ended. Waits for the store for a few seconds at most; true where it was told.</summary>
+    /// <summary>Sends a final heartbeat that reports that the node has left. Returns false if the store does not accept it within a few seconds.</summary>
     public async Task<bool> LeaveAsync(string detail)
     {
         await StopAsync().ConfigureAwait(false);
@@ -212,7 +212,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     private async Task StopAsync()
     {
         await stopping.CancelAsync().ConfigureAwait(false);
-        // A heartbeat that the store holds up ends by the store's own limit; nobody waits for it.
+        // Do not wait indefinitely for a blocked heartbeat. The store's own timeout ends it.
         await Task.WhenAny(running, Task.Delay(LeaveTimeout, time)).ConfigureAwait(false);
     }
 
@@ -225,7 +225,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             try
             {
                 await HeartbeatAsync(stopping.Token).ConfigureAwait(false);
-                // What happens at once is told soon, and together.
+                // Linger briefly, so that simultaneous events are written together.
                 if (await Task.WhenAny(next.Task, Task.Delay(TimerAlignment.Until(Interval, time), time, stopping.Token)).ConfigureAwait(false) == next.Task)
                     await Task.Delay(Linger, time, stopping.Token).ConfigureAwait(false);
             }
@@ -235,7 +235,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             }
             catch (Exception unexpected)
             {
-                // Whatever is wrong with it, the node's work does not hang on its row.
+                // A heartbeat failure must not stop the node's processing.
                 logger.HeartbeatFailed(unexpected);
                 await Task.WhenAny(Task.Delay(Interval, time, stopping.Token)).ConfigureAwait(false);
             }
@@ -282,7 +282,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
 
     private void ReportJoin(IReadOnlyList<NodeRow> answered, TimeSpan? silence)
     {
-        // The first heartbeat, and the first one after others have seen this node vanish.
+        // Report a join on the first heartbeat, and on the first heartbeat after a gap in which other nodes saw this node vanish.
         var isBack = silence?.TotalMilliseconds > NodeRow.VanishedAfterMs;
         if (isBack) steadySince = null;
         steadySince ??= time.GetTimestamp();
@@ -292,7 +292,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         var detail = silence is { } gone
             ? $"rejoined after {gone.TotalSeconds:0} s without a heartbeat"
             : $"version {identity.Version}, roles {string.Join('+', identity.Roles)}{(own.Address.Length > 0 ? $", {own.Address}" : "")}";
-        // Before what already waits: that happened to a node that had joined.
+        // The join event must precede the buffered events, which describe a node that has already joined.
         Enqueue([new ClusterEvent("joined", identity.Node, null, null, "", detail)], first: true);
     }
 
@@ -339,7 +339,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     private void Dismiss(string reason)
     {
         logger.NodeDismissed(reason);
-        // Nothing more is told in the name of a node that is another one now.
+        // Discard the buffered events, because this process no longer represents the node.
         _ = Take();
         dismissed.TrySetResult(reason);
     }

@@ -10,13 +10,11 @@ namespace Analytics.Actors.Node.Membership;
 /// An Akka scheduler that sleeps until the next task is due. Akka's default scheduler wakes up at every tick, which multiplies the CPU time
 /// of an idle cluster member. docs/benchmarks.md has the measurement.
 /// </summary>
-/// <remarks>
-/// What is repeated comes at multiples of its interval, so that one awakening serves as many as possible. A member that is alone has nobody to gossip with,
-/// to watch, or to let in: until that changes, what would come several times a second comes twice.
-/// </remarks>
+/// <remarks>Repeating tasks run at multiples of their interval, so that one wake-up serves as many tasks as possible. A sole member needs no gossip,
+/// failure detection or join handling, so its tasks repeat at most twice per second.</remarks>
 internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
-    // While what is due runs, nothing earlier can be waited for: it looks itself when it is done.
+    // While due tasks run, the timer is not rearmed. RunDue checks for the next task when it finishes.
     private const long IsAwake = long.MinValue;
 
     private const long AloneMs = 500;
@@ -38,7 +36,7 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
 
     protected override DateTimeOffset TimeNow => DateTimeOffset.Now;
 
-    /// <summary>The cluster has no other member, and is at rest.</summary>
+    /// <summary>Whether the cluster is stable and has no other member.</summary>
     public bool IsAlone
     {
         set
@@ -56,14 +54,14 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         }
     }
 
-    /// <summary>When something is due again that was due at a time.</summary>
+    /// <summary>Returns the next due time of a repeating task, aligned to its interval.</summary>
     public static long NextMs(long dueMs, long intervalMs, long nowMs)
     {
         var earliest = Math.Max(dueMs + (intervalMs / 2), nowMs + 1);
         return (earliest + intervalMs - 1) / intervalMs * intervalMs;
     }
 
-    /// <summary>What still waits runs at once, as with Akka's own: somebody may wait for it.</summary>
+    /// <summary>Runs all remaining tasks immediately, as Akka's scheduler does, because callers may be waiting for them.</summary>
     public void Dispose()
     {
         List<Entry> left;
@@ -107,7 +105,7 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         }
     }
 
-    // Under the gate, as the next one.
+    // Callers of this method and of Sleep must hold the lock.
     private void Add(Entry entry, long dueMs) => entries.Enqueue(entry, (dueMs, ++lastNumber));
 
     private void Sleep()

@@ -20,10 +20,10 @@ using ClusterEvent = Akka.Cluster.ClusterEvent;
 
 namespace Analytics.Actors.Node.Membership;
 
-/// <summary>What an actor system of the cluster is made of.</summary>
-/// <param name="Roles">As the node has them; shards are placed on those with "shard".</param>
-/// <param name="HandOffLimit">How long a shard may take to be released.</param>
-/// <param name="Extend">What the application adds.</param>
+/// <summary>The settings of a cluster member's actor system.</summary>
+/// <param name="Roles">The node's roles. Shards are allocated to nodes with the "shard" role.</param>
+/// <param name="HandOffLimit">The timeout for releasing a shard.</param>
+/// <param name="Extend">The application's additional Akka configuration.</param>
 /// <param name="Time">The clock for the timeouts and intervals of membership. Akka's own timers use the system clock.</param>
 internal sealed record ClusterSystemSettings(
     TransportSetup Transport, IReadOnlyList<string> Roles, int Shards, TimeSpan HandOffLimit, IMembershipStore Store, ILoggerFactory Logging,
@@ -59,10 +59,10 @@ internal sealed class ClusterSystem : IAsyncDisposable
 
     public ActorSystem Actors => system;
 
-    /// <summary>This incarnation, among all members that ever were.</summary>
+    /// <summary>The address of this incarnation, which is unique among all past and present members.</summary>
     public string Address => NameOf(Cluster.SelfUniqueAddress);
 
-    /// <summary>Ends with the actor system, whoever ended it.</summary>
+    /// <summary>A task that completes when the actor system terminates for any reason.</summary>
     public Task Terminated => system.WhenTerminated;
 
     public static string NameOf(UniqueAddress address) => string.Create(CultureInfo.InvariantCulture, $"{address.Address}#{address.Uid}");
@@ -70,7 +70,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
     /// <summary>Returns the address in a name that <see cref="NameOf"/> has created.</summary>
     public static Address AddressOf(string member) => Akka.Actor.Address.Parse(member[..member.LastIndexOf('#')]);
 
-    /// <summary>Starts it; it is no member yet.</summary>
+    /// <summary>Starts the actor system without joining a cluster.</summary>
     public static async Task<ClusterSystem> StartAsync(ClusterSystemSettings settings)
     {
         var collection = new ServiceCollection();
@@ -94,7 +94,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts and ends a system without remoting, so that the real one finds most of its code ready.</summary>
+    /// <summary>Starts and terminates an actor system without remoting, so that most code is already loaded when the real system starts.</summary>
     public static Task PreloadAsync()
     {
         var local = ActorSystem.Create(
@@ -129,14 +129,14 @@ internal sealed class ClusterSystem : IAsyncDisposable
         settings.Extend?.Invoke(builder);
     }
 
-    /// <summary>From here on shards are placed on this node, where it has the role for them.</summary>
+    /// <summary>Starts the shard region if the node has the shard role, so that shards can be allocated to this node.</summary>
     public async Task RunShardsAsync(IShardOwner owner)
     {
         if (!settings.Roles.Contains(ShardRole)) return;
         var owned = new OwnedShards(owner);
         var region = await ClusterSharding.Get(system).StartAsync(
             Type,
-            // Given as an expression, its arguments would be compiled anew for each shard.
+            // Props from a constructor expression would compile the arguments again for each shard.
             entity => Props.Create<ShardEntity>(new ShardId(int.Parse(entity, CultureInfo.InvariantCulture)), owned),
             ClusterShardingSettings.Create(system).WithRole(ShardRole),
             new ShardIdExtractor(),
@@ -146,16 +146,16 @@ internal sealed class ClusterSystem : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asks for every shard, if this node is the one to do so: one that is nowhere is placed and started, one that runs takes no notice. What
-    /// starts a shard may be lost on its way, and the coordinator's own rounds end for good where a shard moves before its start was confirmed.
+    /// Requests the start of every shard if this node is the role leader. An unallocated shard is allocated and started, and a running shard ignores the
+    /// request. A start message can be lost, and the coordinator stops its retries permanently if a shard moves before its start is confirmed.
     /// </summary>
-    /// <returns>False: another node does, or nobody can yet.</returns>
+    /// <returns>False if another node is responsible, or if no node can start shards yet.</returns>
     public bool StartShards()
     {
-        // A region that ends waits for what it was asked.
+        // Send nothing during shutdown, because a stopping region waits for its outstanding requests.
         if (shards is not { } own || CoordinatedShutdown.Get(system).ShutdownReason is not null || Cluster.State.RoleLeader(ShardRole) != Cluster.SelfAddress)
             return false;
-        // Nothing is to be started: a node without others would ask itself for ever.
+        // All shards run here already. Without this check, a sole node would send requests to itself forever.
         if (own.Owned.Count == settings.Shards) return true;
         for (var shard = 0; shard < settings.Shards; shard++)
             own.Region.Tell(new ShardRegion.StartEntity(shard.ToString(CultureInfo.InvariantCulture)), ActorRefs.NoSender);
@@ -163,7 +163,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
     }
 
     /// <summary>
-    /// Some shards are for others, and as the oldest member this node places them. All members are in reach, but for those that are to be removed.
+    /// Whether this node is the oldest member and allocates shards that it does not run itself. All members must be reachable, except those that are down.
     /// </summary>
     public bool PlacesShards => shards is { } own && own.Owned.Count < settings.Shards && CoordinatedShutdown.Get(system).ShutdownReason is null
         && Cluster.SelfMember is { Status: MemberStatus.Up } self && Cluster.State.Unreachable.All(member => member.Status == MemberStatus.Down)
@@ -177,12 +177,12 @@ internal sealed class ClusterSystem : IAsyncDisposable
     /// <summary>Sends a message to a shard on any node. The message is lost if the shard region has not started.</summary>
     public void Send(ShardMessage message) => shards?.Region.Tell(message, ActorRefs.NoSender);
 
-    /// <summary>The shards that are run somewhere, as the cluster's coordinator says.</summary>
+    /// <summary>Returns the shards that run on any node, according to the shard coordinator.</summary>
     public async Task<IReadOnlySet<string>> RunningAsync(TimeSpan limit) =>
         (await PlacedAsync(limit).ConfigureAwait(false)).Values.SelectMany(region => region.Stats).Where(shard => shard.Value > 0).Select(shard => shard.Key)
         .ToHashSet();
 
-    /// <summary>What the cluster's coordinator says: this node runs the shard. False where it does not answer in time.</summary>
+    /// <summary>Returns whether this node runs the shard, according to the shard coordinator. Throws if the coordinator does not respond in time.</summary>
     public async Task<bool> RunsAsync(ShardId shard, TimeSpan limit) =>
         (await PlacedAsync(limit).ConfigureAwait(false)).TryGetValue(Cluster.SelfAddress, out var region)
         && region.Stats.ContainsKey(shard.Value.ToString(CultureInfo.InvariantCulture));
@@ -191,7 +191,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         ? (await own.Region.Ask<ClusterShardingStats>(new GetClusterShardingStats(limit), limit).ConfigureAwait(false)).Regions
         : ImmutableDictionary<Address, ShardRegionStats>.Empty;
 
-    /// <summary>Nodes that Akka.Discovery finds, where the application has given it a method; else none.</summary>
+    /// <summary>Returns the nodes that Akka.Discovery finds. The list is empty unless the application has configured a discovery method.</summary>
     public async Task<IReadOnlyList<Address>> DiscoverAsync(TimeSpan limit)
     {
         if (system.Settings.Config.GetString("akka.discovery.method", "") is not { Length: > 0 } method || method == "<method>") return [];
@@ -199,20 +199,20 @@ internal sealed class ClusterSystem : IAsyncDisposable
         return [.. found.Addresses.Select(target => At(target.Host, target.Port ?? settings.Transport.Port))];
     }
 
-    /// <summary>A node of the cluster, by where it listens.</summary>
+    /// <summary>Returns the Akka address of the node that listens on a host and port.</summary>
     public Address At(string host, int port) => new(Cluster.SelfAddress.Protocol, Name, host, port);
 
-    /// <summary>Hands all shards over, leaves the cluster, and ends.</summary>
+    /// <summary>Hands off all shards, leaves the cluster and terminates the actor system.</summary>
     public async Task LeaveAsync()
     {
         var left = CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
-        // Where all nodes end, the region would wait for a place for what it was still asked.
+        // If all nodes stop, the region would wait for the allocation of shards that still have outstanding requests.
         if (shards is { } own && await Task.WhenAny(left, own.Owned.WaitEmptyAsync()).ConfigureAwait(false) != left) own.Region.Tell(PoisonPill.Instance);
 
         await left.ConfigureAwait(false);
     }
 
-    /// <summary>Ends it at once, whatever it has in hand.</summary>
+    /// <summary>Terminates the actor system immediately, without handing off shards.</summary>
     public async ValueTask DisposeAsync()
     {
         await system.Terminate().ConfigureAwait(false);
@@ -226,7 +226,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         private readonly int exitCode = Environment.ExitCode;
         private readonly TaskCompletionSource asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Ends when the actor system has, and has said so.</summary>
+        /// <summary>A task that completes when the terminated actor system requests that the application stop.</summary>
         public Task Asked => asked.Task;
 
         public CancellationToken ApplicationStarted => CancellationToken.None;
@@ -235,7 +235,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
 
         public void StopApplication()
         {
-            // Just before it asks for this, Akka has the process end as if it had failed.
+            // Akka sets a failure exit code just before it calls this method, so restore the previous code.
             Environment.ExitCode = exitCode;
             asked.TrySetResult();
         }

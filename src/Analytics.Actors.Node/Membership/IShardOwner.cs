@@ -8,15 +8,15 @@ namespace Analytics.Actors.Node.Membership;
 /// </summary>
 internal interface IShardOwner
 {
-    /// <summary>The shard is ours: take it over.</summary>
+    /// <summary>Takes over a shard that was allocated to this node.</summary>
     void Assigned(ShardId shard);
 
-    /// <summary>The shard goes elsewhere once the task has ended: finish what is under way, and release it.</summary>
+    /// <summary>Finishes the work in progress and releases the shard. The shard moves to another node when the task completes.</summary>
     Task ReleaseAsync(ShardId shard);
 
     /// <summary>Delivers a message from a shard on another node to a local shard.</summary>
     void Deliver(ShardMessage message);
 
-    /// <summary>The shard may be somebody else's already: drop it, release nothing.</summary>
+    /// <summary>Drops the shard without releasing it, because another node may already own it.</summary>
     void Lost(ShardId shard);
 }

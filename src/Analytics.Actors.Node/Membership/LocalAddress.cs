@@ -8,10 +8,10 @@ namespace Analytics.Actors.Node.Membership;
 internal static class LocalAddress
 {
     /// <summary>
-    /// The one from which this machine speaks to the first of these that is not on the machine itself: where nodes share a database and
-    /// brokers, that network leads from one to the other too. Else the machine's first address beyond loopback, if it has one.
+    /// Returns the local address that routes to the first remote host in the list. The network of the shared database and brokers is assumed to connect the
+    /// nodes too. The fallback is the machine's first non-loopback address, and then loopback.
     /// </summary>
-    /// <param name="shared">Hosts that all nodes speak to.</param>
+    /// <param name="shared">The hosts that all nodes connect to.</param>
     public static string Toward(IEnumerable<string> shared)
     {
         foreach (var host in shared)
@@ -26,7 +26,7 @@ internal static class LocalAddress
         return (own?.Address ?? IPAddress.Loopback).ToString();
     }
 
-    // Connecting a datagram socket sends nothing: it only asks the system for the way.
+    // Connecting a datagram socket sends nothing. It only makes the operating system select a route.
     private static IPAddress? From(string host)
     {
         const int AnyPort = 9;

@@ -17,25 +17,25 @@ internal static class NodeCertificate
         name.AddCommonName(node.Length <= 64 ? node : node[..64]);
         var request = new CertificateRequest(name.Build(), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
-        // Both sides show one: TLS asks for both uses.
+        // Mutual TLS requires both server and client authentication usages.
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")], critical: false));
-        // Clocks of machines differ, and a node may run for years.
+        // The validity period is long, because clocks differ between machines and a node may run for years.
         using var made = request.CreateSelfSigned(DateTimeOffset.UnixEpoch.AddYears(50), DateTimeOffset.UnixEpoch.AddYears(130));
         return Usable(made);
     }
 
-    /// <summary>One of the user's own.</summary>
-    /// <exception cref="CryptographicException">The files hold none, or the key is another one's.</exception>
+    /// <summary>Loads a user-supplied certificate from PEM files.</summary>
+    /// <exception cref="CryptographicException">The files contain no certificate, or the key does not match the certificate.</exception>
     public static X509Certificate2 Load(string certificate, string key)
     {
         using var loaded = X509Certificate2.CreateFromPemFile(certificate, key);
         return Usable(loaded);
     }
 
-    /// <summary>As it stands in a node's row.</summary>
+    /// <summary>Returns the fingerprint in the format of a node's heartbeat row.</summary>
     public static string Fingerprint(X509Certificate2 certificate) => certificate.GetCertHashString(HashAlgorithmName.SHA256);
 
-    // Windows uses no key for TLS that exists in memory alone; Linux does, and is spared the time.
+    // Windows cannot use an in-memory key for TLS. Linux can, so it skips the slow export and import.
     private static X509Certificate2 Usable(X509Certificate2 made) => OperatingSystem.IsLinux()
         ? new X509Certificate2(made)
         : X509CertificateLoader.LoadPkcs12(made.Export(X509ContentType.Pfx), null, X509KeyStorageFlags.Exportable);

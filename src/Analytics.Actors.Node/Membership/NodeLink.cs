@@ -11,12 +11,12 @@ namespace Analytics.Actors.Node.Membership;
 /// <summary>One connection between two nodes. Messages are length-prefixed, and queued messages are flushed together.</summary>
 internal sealed class NodeLink : AssociationHandle
 {
-    // So much leaves together.
+    // The writer flushes when this many bytes are buffered.
     private const int FlushBytes = 16 << 20;
     private const int LengthBytes = 4;
     private const long WaitingMax = 32 << 20;
 
-    // A message of goodbye may still leave; a node that hangs does not hold this one up.
+    // This grace period lets a disassociation message be sent, without letting a hung peer block this node.
     private static readonly TimeSpan GoodbyeLimit = TimeSpan.FromSeconds(1);
 
     private readonly Stream stream;
@@ -33,7 +33,7 @@ internal sealed class NodeLink : AssociationHandle
         _ = RunAsync(time);
     }
 
-    /// <summary>False where the other side takes nothing for the moment; Akka tries again.</summary>
+    /// <summary>Queues a message. Returns false under backpressure, in which case Akka retries.</summary>
     public override bool Write(ByteString payload)
     {
         if (Interlocked.Read(ref waiting) > WaitingMax || !outgoing.Writer.TryWrite(payload)) return false;

@@ -40,7 +40,7 @@ internal sealed class OwnedShards(IShardOwner owner) : IShardOwner
         Remove(shard);
     }
 
-    /// <summary>Ends when it has no shard.</summary>
+    /// <summary>Returns a task that completes when this node owns no shards.</summary>
     public Task WaitEmptyAsync()
     {
         lock (gate)

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Membership;
 /// </summary>
 internal sealed class RejectingSerializer : Serializer
 {
-    // Akka gives it the settings of the serializer in whose place it is.
+    // Akka passes the settings of the serializer that this class replaces.
     public RejectingSerializer(ExtendedActorSystem system, Config settings) : base(system) => _ = settings;
 
     public override int Identifier => 1_700;

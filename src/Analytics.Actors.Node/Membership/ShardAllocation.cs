@@ -10,7 +10,7 @@ namespace Analytics.Actors.Node.Membership;
 /// </summary>
 internal sealed class ShardAllocation(int shards) : IActorSystemDependentAllocationStrategy
 {
-    // Both limits are the number of shards: a node that joins gets its share in one round.
+    // Both rebalance limits allow all shards to move, so a joining node gets its share in one round.
     private readonly IShardAllocationStrategy even = ShardAllocationStrategy.LeastShardAllocationStrategy(shards, 1);
 
     public void Start(ActorSystem system) => (even as IActorSystemDependentAllocationStrategy)?.Start(system);
@@ -23,11 +23,11 @@ internal sealed class ShardAllocation(int shards) : IActorSystemDependentAllocat
         return region;
     }
 
-    /// <summary>Called by the coordinator again and again.</summary>
+    /// <summary>Selects the shards to move. The coordinator calls this method periodically.</summary>
     public Task<IImmutableSet<string>> Rebalance(
         IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations, IImmutableSet<string> rebalanceInProgress)
     {
-        // Shards that have just been released are nowhere for a moment. Without them each node seems to have too many.
+        // Released shards are briefly unallocated. Rebalancing without them would make every node appear to have too many shards.
         return currentShardAllocations.Count < 2
             || currentShardAllocations.Values.SelectMany(ids => ids).Concat(rebalanceInProgress).Distinct(StringComparer.Ordinal).Count() < shards
             ? Task.FromResult<IImmutableSet<string>>(ImmutableHashSet<string>.Empty)

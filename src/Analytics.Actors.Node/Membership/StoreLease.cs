@@ -26,7 +26,7 @@ internal sealed class StoreLease : Lease
     {
         store = system.Settings.Setup.Get<StoreSetup>().Value.Store;
         time = TimeSetup.Of(system);
-        // Whoever decides by it ends with its actor system.
+        // The lease's user ends with its actor system, so the renewal must stop too.
         system.RegisterOnTermination(() => keeping?.Cancel());
         member = new Lazy<string>(() => ClusterSystem.NameOf(Akka.Cluster.Cluster.Get(system).SelfUniqueAddress));
     }
@@ -67,7 +67,7 @@ internal sealed class StoreLease : Lease
             }
             catch (StoreUnavailableException)
             {
-                // It may be away for a moment only.
+                // The outage may be brief, so retry.
                 await Task.WhenAny(Task.Delay(RetryDelay, time, limit)).ConfigureAwait(false);
             }
         }

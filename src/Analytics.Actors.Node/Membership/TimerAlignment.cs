@@ -6,12 +6,12 @@ namespace Analytics.Actors.Node.Membership;
 /// </summary>
 internal static class TimerAlignment
 {
-    /// <summary>How long until the next multiple of the interval: more than nothing, and no more than the interval.</summary>
-    /// <param name="time">Another one than the system's wakes no thread: by it the whole interval passes.</param>
+    /// <summary>Returns the time until the next multiple of the interval. The result is positive and at most the interval.</summary>
+    /// <param name="time">The clock. A non-system clock wakes no thread, so the full interval is returned for it.</param>
     public static TimeSpan Until(TimeSpan interval, TimeProvider? time = null)
     {
         if (time is not null && time != TimeProvider.System) return interval;
-        // The clock by which the runtime's timers go.
+        // The runtime's timers use TickCount64.
         var intervalMs = (long)interval.TotalMilliseconds;
         return TimeSpan.FromMilliseconds(intervalMs - (Environment.TickCount64 % intervalMs));
     }

@@ -21,7 +21,7 @@ internal sealed class MetricFamily
     private readonly string type;
     private readonly double[]? bounds;
 
-    // Measurements of one series come in runs.
+    // Caches the last series, because measurements of one series arrive in runs.
     private MetricSeries? last;
 
     public MetricFamily(Instrument instrument)
@@ -40,7 +40,7 @@ internal sealed class MetricFamily
 
     public bool IsOf(Instrument other) => ReferenceEquals(instrument, other);
 
-    /// <summary>Observed series are told anew at each rendering; what is not told again is no more.</summary>
+    /// <summary>Clears the observable series before a rendering, so that series that are no longer observed disappear.</summary>
     public void ForgetObserved()
     {
         if (instrument.IsObservable) series.Clear();
@@ -75,7 +75,7 @@ internal sealed class MetricFamily
         var name = instrument.Name;
         text.Append("# HELP ").Append(name).Append(' ').Append(PrometheusText.Escape(instrument.Description ?? "", quotes: false)).Append('\n');
         text.Append("# TYPE ").Append(name).Append(' ').Append(type).Append('\n');
-        // By labels, so that two renderings of the same numbers are the same text.
+        // Sort by labels, so that the output is deterministic.
         foreach (var (labels, one) in series.ToArray().OrderBy(entry => string.Join('\u001f', entry.Key.Select(label => label.Value)), StringComparer.Ordinal))
         {
             var (value, counts) = one.Read();
@@ -91,7 +91,7 @@ internal sealed class MetricFamily
         }
     }
 
-    // A bound belongs to its bucket.
+    // A bucket's upper bound is inclusive.
     private int BucketOf(double value)
     {
         var bucket = 0;

@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Positions;
 
 namespace Analytics.Actors.Node.Metrics;
 
-/// <summary>Why a checkpoint did not commit.</summary>
+/// <summary>The reason why a checkpoint did not commit.</summary>
 internal enum CheckpointFailure { Fenced, Unavailable, OutcomeUnknown }
 
 /// <summary>
@@ -25,7 +25,7 @@ internal sealed class NodeMetrics : IDisposable
     private static readonly long[] ByteBuckets =
         [1_024, 4_096, 16_384, 65_536, 262_144, 1_048_576, 4_194_304, 16_777_216, 67_108_864, 268_435_456];
 
-    /// <summary>By which others listen to the same numbers.</summary>
+    /// <summary>The meter name that external listeners subscribe to.</summary>
     public const string MeterName = "Analytics.Actors";
 
     private readonly Meter meter = new(MeterName);
@@ -50,7 +50,7 @@ internal sealed class NodeMetrics : IDisposable
 
     public NodeMetrics()
     {
-        // Listening begins before the instruments exist, so that no measurement is missed.
+        // Start listening before the instruments exist, so that no measurement is missed.
         Text = new PrometheusText(meter);
 
         processed = meter.CreateCounter<long>("data_analysis_processed_total", null,
@@ -142,11 +142,11 @@ internal sealed class NodeMetrics : IDisposable
         meter.CreateObservableCounter("process_cpu_seconds_total", () => Environment.CpuUsage.TotalTime.TotalSeconds, null,
             "User and system CPU time of the process in seconds.");
 
-        // A counter without labels is there from the beginning: a rate needs the zero before the first event.
+        // Initialize counters without labels to zero, because a rate needs a sample before the first event.
         foreach (var counter in new[] { processed, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers }) counter.Add(0);
     }
 
-    /// <summary>The text of /metrics.</summary>
+    /// <summary>The renderer of the /metrics response.</summary>
     public PrometheusText Text { get; }
 
     public ForecastMetrics Forecasts { get; }
@@ -155,16 +155,16 @@ internal sealed class NodeMetrics : IDisposable
 
     public ExecutorMetrics Executors { get; }
 
-    // What views show, since the start of the process; a reader may see them a moment apart. Each dictionary is a copy of its moment: who asks it for
-    // many things takes it once.
+    // The following totals since process start serve the API views. They are not read atomically. Each dictionary is a snapshot, so read the property once
+    // for repeated lookups.
 
-    /// <summary>Records read from source topics, by topic.</summary>
+    /// <summary>The number of records consumed from each source topic.</summary>
     public IReadOnlyDictionary<string, long> FetchedByTopic => CountBy(fetched, labels => labels[0]);
 
-    /// <summary>Calls that ended, each attempt one, by module and outcome (result, nothing, error, timeout).</summary>
+    /// <summary>The number of finished call attempts, by module and outcome (result, nothing, error or timeout).</summary>
     public IReadOnlyDictionary<(string Module, string Outcome), long> Calls => CountBy(callSeconds, labels => (labels[0], labels[1]));
 
-    /// <summary>How long the calls of each module ran, all together.</summary>
+    /// <summary>The total call duration of each module.</summary>
     public IReadOnlyDictionary<string, double> CallSecondsByModule =>
         Text.Sums(callSeconds).GroupBy(series => series.Labels[0]).ToDictionary(module => module.Key, module => module.Sum(series => series.Sum));
 
@@ -172,13 +172,13 @@ internal sealed class NodeMetrics : IDisposable
 
     public IReadOnlyDictionary<string, long> DeadLettersByReason => CountBy(deadLetters, labels => labels[1]);
 
-    /// <summary>Batches that ended, complete or by their deadline.</summary>
+    /// <summary>The number of finished batches, by module and by whether they timed out.</summary>
     public IReadOnlyDictionary<(string Module, bool TimedOut), long> BatchesByModule => batches.ToArray().ToDictionary();
 
-    /// <summary>Records of sources keyed by station that lay in another partition than their stations', or had another key.</summary>
+    /// <summary>The number of records of station-keyed sources that were not in their station's partition or had a different key.</summary>
     public IReadOnlyDictionary<TopicPartition, long> MisplacedByPartition => misplaced.ToArray().ToDictionary();
 
-    /// <summary>Partitions that are not read until an operator decides, with the reason.</summary>
+    /// <summary>The partitions that are stopped until an operator intervenes, each with the reason.</summary>
     public IReadOnlyDictionary<TopicPartition, string> StoppedPartitions => stoppedPartitions;
 
     public long Outcomes => Interlocked.Read(ref outcomes);
@@ -208,7 +208,7 @@ internal sealed class NodeMetrics : IDisposable
         Error("dead_letter");
     }
 
-    /// <summary>An error of a kind of its own; the type is one of few fixed words.</summary>
+    /// <summary>Counts an error. The type must come from a small fixed set, because it is a label.</summary>
     public void Error(string errorType) => errors.Add(1, new KeyValuePair<string, object?>("error_type", errorType));
 
     public void LateItems(string topic, int count) => lateItems.Add(count, Topic(topic));
@@ -231,7 +231,7 @@ internal sealed class NodeMetrics : IDisposable
         gapRecords.Add(count, Topic(topic));
     }
 
-    /// <summary>The partition is not read until an operator decides.</summary>
+    /// <summary>Records that a partition is stopped until an operator intervenes.</summary>
     public void PartitionStopped(TopicPartition partition, string reason) => stoppedPartitions[partition] = reason;
 
     public void PartitionStarted(TopicPartition partition) => stoppedPartitions.TryRemove(partition, out _);
@@ -246,7 +246,7 @@ internal sealed class NodeMetrics : IDisposable
 
     public void BatchOpened() => Interlocked.Increment(ref batchesOpened);
 
-    /// <summary>An input was put together for a call.</summary>
+    /// <summary>Records the data quality of a module input.</summary>
     public void InputAssembled(string module, DataQuality quality)
     {
         availabilityRatio.Record(quality.AvailabilityRatio);
@@ -254,17 +254,16 @@ internal sealed class NodeMetrics : IDisposable
         failedTopics.Record(quality.FailedTopics.Count, Module(module));
     }
 
-    /// <summary>An input of a module had, or lacked, the output of one that it depends on.</summary>
+    /// <summary>Records whether a module input contained the output of a dependency.</summary>
     public void DependencySeen(string module, string dependency, bool available) =>
         dependencyInputs.Add(1, Module(module), new("dependency", dependency), new("available", available ? "true" : "false"));
 
-    /// <summary>A call has ended. Every attempt is a call.</summary>
+    /// <summary>Records the duration and outcome of one call attempt.</summary>
     public void CallFinished(string module, double seconds, CallOutcomeKind outcome) =>
         callSeconds.Record(seconds, Module(module), new("outcome", outcome.Label()));
 
     /// <summary>
-    /// An input has its answer. <paramref name="seconds"/> is the time since the input was there: waiting for a place in
-    /// the pool, every attempt, and the pauses between them.
+    /// Records the final outcome of an input. <paramref name="seconds"/> includes the wait for the pool, every attempt and the delays between attempts.
     /// </summary>
     public void InputProcessed(string module, double seconds, CallOutcomeKind outcome)
     {
@@ -275,7 +274,7 @@ internal sealed class NodeMetrics : IDisposable
         else if (outcome == CallOutcomeKind.Timeout) Error("call_timeout");
     }
 
-    /// <param name="results">Stations with one; a batch with none is not uploaded.</param>
+    /// <param name="results">The number of stations with a result. A batch without results is not uploaded.</param>
     public void BatchEnded(string module, bool timedOut, int results)
     {
         batches.AddOrUpdate((module, timedOut), 1, static (_, count) => count + 1);
@@ -285,17 +284,17 @@ internal sealed class NodeMetrics : IDisposable
         batchStations.Record(results);
     }
 
-    /// <summary>Late answers of a batch went out as its next revision.</summary>
+    /// <summary>Counts a revision, which uploads the late outcomes of a batch.</summary>
     public void BatchRevised() => batchRevisions.Add(1);
 
-    /// <summary>An ended batch was let go because too many are kept.</summary>
+    /// <summary>Counts a finished batch that was evicted because too many batches are retained.</summary>
     public void BatchForgotten() => batchForgotten.Add(1);
 
     public void BatchOutcomesLate(int count) => batchLateAnswers.Add(count);
 
     public void Produced(string topic, double seconds) => produceSeconds.Record(seconds, Topic(topic));
 
-    /// <summary>A group commit took place.</summary>
+    /// <summary>Records a group commit.</summary>
     public void CheckpointCommitted(double seconds, long bytes, int shards)
     {
         checkpointSeconds.Record(seconds);
@@ -324,15 +323,15 @@ internal sealed class NodeMetrics : IDisposable
         pendingSeconds.Record(seconds);
     }
 
-    /// <summary>This node reads the partition no more.</summary>
+    /// <summary>Removes the lag series of a partition that this node has stopped reading.</summary>
     public void PartitionLost(string topic, int partition) => lags.TryRemove(new TopicPartition(topic, partition), out _);
 
-    /// <param name="kind">takeover or release.</param>
+    /// <param name="kind">Either "takeover" or "release".</param>
     public void ShardMoved(string kind, double seconds) => shardMoveSeconds.Record(seconds, new KeyValuePair<string, object?>("kind", kind));
 
     public void ShardOwned(ShardId shard, Epoch epoch) => ownedShards[shard] = epoch;
 
-    /// <summary>Another node's now: its stations and windows are no longer counted here.</summary>
+    /// <summary>Removes the series of a shard that has moved to another node.</summary>
     public void ShardLost(ShardId shard)
     {
         ownedShards.TryRemove(shard, out _);
@@ -341,10 +340,10 @@ internal sealed class NodeMetrics : IDisposable
             if (key.Shard == shard) windowBytes.TryRemove(key, out _);
     }
 
-    /// <summary>How many stations a shard has, in memory or not.</summary>
+    /// <summary>Sets the number of stations of a shard, including passivated stations.</summary>
     public void Stations(ShardId shard, long count) => stations[shard] = count;
 
-    /// <summary>How many bytes the windows of a topic take in one shard.</summary>
+    /// <summary>Sets the size in bytes of a topic's windows in one shard.</summary>
     public void WindowCache(ShardId shard, string topic, long bytes) => windowBytes[(shard, topic)] = bytes;
 
     public void Dispose()

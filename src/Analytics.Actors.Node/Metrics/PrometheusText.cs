@@ -19,7 +19,7 @@ internal sealed partial class PrometheusText : IDisposable
     private readonly List<MetricFamily> families = [];
     private readonly Lock rendering = new();
 
-    /// <summary>Takes in every instrument of the meter, those that exist and those to come.</summary>
+    /// <summary>Subscribes to all current and future instruments of the meter.</summary>
     public PrometheusText(Meter meter)
     {
         listener.InstrumentPublished = (instrument, source) =>
@@ -35,7 +35,7 @@ internal sealed partial class PrometheusText : IDisposable
         listener.Start();
     }
 
-    /// <summary>The whole text, as of now. Families are in the order in which their instruments were made.</summary>
+    /// <summary>Renders the current values. Families appear in the order in which their instruments were created.</summary>
     public string Render()
     {
         lock (rendering)
@@ -48,7 +48,7 @@ internal sealed partial class PrometheusText : IDisposable
         }
     }
 
-    /// <summary>What an instrument that is not observed has measured since the start.</summary>
+    /// <summary>Returns the totals of a non-observable instrument since the start.</summary>
     public IReadOnlyList<MetricSum> Sums(Instrument instrument)
     {
         lock (rendering) return families.First(family => family.IsOf(instrument)).Sums();
@@ -56,7 +56,7 @@ internal sealed partial class PrometheusText : IDisposable
 
     public void Dispose() => listener.Dispose();
 
-    /// <summary>One line: name, labels (with one more behind them where given), value.</summary>
+    /// <summary>Writes one sample line: the name, the labels, the optional <c>le</c> label and the value.</summary>
     internal static void WriteSample(
         StringBuilder text, string name, string suffix, KeyValuePair<string, object?>[] labels, string? le, double value)
     {

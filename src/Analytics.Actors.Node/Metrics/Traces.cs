@@ -21,7 +21,8 @@ internal static class Traces
     public static bool IsEnabled => Source.HasListeners();
 
     /// <summary>
-    /// Null: it is no context. Each counts as another process's: what its listener does not want then is still the current activity of a module's own.
+    /// Parses a trace context, or returns null if it is invalid. Every context is treated as remote, so an unsampled activity still becomes the current
+    /// activity for a module's own activities.
     /// </summary>
     public static ActivityContext? Read(string? traceParent) =>
         traceParent is not null && Header.SplitTrace(traceParent) is var (parent, state)
@@ -30,8 +31,8 @@ internal static class Traces
     /// <summary>The context of an activity in the form that <see cref="Read"/> takes.</summary>
     public static string? ContextOf(Activity? activity) => Header.JoinTrace(activity?.Id, activity?.TraceStateString);
 
-    /// <summary>A record was read.</summary>
-    /// <returns>The context in which it goes on.</returns>
+    /// <summary>Traces the consumption of a record.</summary>
+    /// <returns>The context for the further processing of the record.</returns>
     public static string? Received(TopicPartition partition, long offset, string group, in ActivityContext from)
     {
         using var activity = Begin(ActivityKind.Consumer, $"process {partition.Topic}", from, []);
@@ -39,12 +40,12 @@ internal static class Traces
         return ContextOf(activity);
     }
 
-    /// <summary>An upload is on its way; whoever begins it ends it.</summary>
-    /// <param name="causes">The contexts of the records that led to it, the newest last.</param>
+    /// <summary>Starts the activity of an upload. The caller must end the activity.</summary>
+    /// <param name="causes">The contexts of the records that caused the upload, oldest first.</param>
     public static Activity? BeginSend(TopicPartition partition, IReadOnlyList<string> causes) =>
         Describe(Begin(ActivityKind.Producer, $"send {partition.Topic}", causes), "send", partition);
 
-    /// <summary>The code of a call begins; <see cref="EndCall"/> ends it.</summary>
+    /// <summary>Starts the activity of a module call. <see cref="EndCall"/> ends the activity.</summary>
     public static Activity? BeginCall(ModuleCall call) => call.TraceParents.Count == 0 ? null
         : Begin(ActivityKind.Internal, $"call {call.Module.Name}", call.TraceParents)?
             .SetTag("analytics.module", call.Module.Name).SetTag(call.Module.HandlerOf is null ? "analytics.station" : "analytics.batch", call.Input.Station)
@@ -56,7 +57,7 @@ internal static class Traces
         activity.Dispose();
     }
 
-    /// <param name="kind">One of few words.</param>
+    /// <param name="kind">The error type, from a small fixed set.</param>
     public static void Fail(Activity activity, string kind, string? reason) => activity.SetTag("error.type", kind).SetStatus(ActivityStatusCode.Error, reason);
 
     private static Activity? Describe(Activity? activity, string operation, TopicPartition partition) => activity?
@@ -64,7 +65,7 @@ internal static class Traces
         .SetTag("messaging.destination.name", partition.Topic)
         .SetTag("messaging.destination.partition.id", partition.Partition.ToString(CultureInfo.InvariantCulture));
 
-    // In the newest of several traces, those first that are sampled: whoever follows one of these sees it. The others are linked.
+    // The parent is the newest sampled context, or else the newest context, so the activity appears in a sampled trace. The other contexts become links.
     private static Activity? Begin(ActivityKind kind, string name, IReadOnlyList<string> causes)
     {
         var contexts = causes.Select(Read).OfType<ActivityContext>().OrderBy(context => context.TraceFlags & ActivityTraceFlags.Recorded).ToList();

@@ -11,11 +11,11 @@ namespace Analytics.Actors.Node.Modules;
 /// </summary>
 internal static partial class CodeFinder
 {
-    // What comes with the program is as good as built in.
+    // Modules that ship with the program are always allowed, like built-in modules.
     private static readonly string Shipped = Path.Combine(AppContext.BaseDirectory, "cluster-config", CodeOptions.DefaultFolder);
 
-    /// <summary>The file of a module's code, and the allowed folder above it.</summary>
-    /// <exception cref="ModuleLoadException">There is none.</exception>
+    /// <summary>Returns the file with a module's code, and the allowed folder that contains the file.</summary>
+    /// <exception cref="ModuleLoadException">The file was not found.</exception>
     public static (string Folder, string File) FindFile(ModuleCode code, CodeOptions options)
     {
         string[] names = code.Language == ModuleLanguage.CSharp ? [code.Location]
@@ -77,9 +77,10 @@ internal static partial class CodeFinder
         return paths;
     }
 
-    /// <summary>The interpreter that runs a module.</summary>
-    /// <param name="wanted">One that the node allows, by its path or its last name, or a virtual environment below an allowed folder; null: the first.</param>
-    /// <exception cref="ModuleLoadException">It is not allowed, or not there.</exception>
+    /// <summary>Returns the path of the interpreter that runs a module.</summary>
+    /// <param name="wanted">The path or file name of an allowed interpreter, or a virtual environment below an allowed folder. Null selects the first
+    /// allowed interpreter.</param>
+    /// <exception cref="ModuleLoadException">The interpreter is not allowed or does not exist.</exception>
     public static string FindPython(string? wanted, CodeOptions options)
     {
         if (options.Pythons.Count == 0) throw new ModuleLoadException("the node allows no Python interpreter (code.pythons is empty)");
@@ -100,8 +101,8 @@ internal static partial class CodeFinder
                 $"Python was not found at \"{allowed}\". Install Python 3.9 or later, or set code.pythons in the node configuration");
     }
 
-    /// <summary>Settings with <c>${NAME}</c> replaced by that environment variable.</summary>
-    /// <exception cref="ModuleLoadException">The variable is not allowed, or not set.</exception>
+    /// <summary>Replaces each <c>${NAME}</c> value in the settings with that environment variable.</summary>
+    /// <exception cref="ModuleLoadException">The variable is not allowed or not set.</exception>
     public static string? FillIn(string? settings, CodeOptions options)
     {
         if (settings?.Contains("${", StringComparison.Ordinal) != true) return settings;

@@ -21,9 +21,9 @@ internal sealed class LocalModules : IAsyncDisposable
 
     public IReadOnlyDictionary<string, IModule> ByName { get; }
 
-    /// <param name="error">Takes what the modules print, and what is wrong with them.</param>
-    /// <param name="limitsOf">The processes of a module, by its pool; null: one each.</param>
-    /// <param name="warn">Takes what is wrong with them in place of <paramref name="error"/>.</param>
+    /// <param name="error">Receives the modules' output and warnings.</param>
+    /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process.</param>
+    /// <param name="warn">Receives the warnings instead of <paramref name="error"/>.</param>
     public static LocalModules Load(
         PipelineConfiguration pipeline, CodeOptions code, TextWriter error, Func<string, WorkerLimits>? limitsOf = null, Action<string>? warn = null)
     {

@@ -13,10 +13,10 @@ namespace Analytics.Actors.Node.Modules;
 /// <summary>Loads modules from an external assembly, together with the libraries in its folder.</summary>
 internal static class ModuleAssembly
 {
-    // A context that nobody holds loads nothing more, though its code still runs: a library that a module first needs in a call would not be found.
+    // Keeps each load context alive. An unreferenced context loads no more assemblies, so a library that a module first needs in a call would not be found.
     private static readonly ConditionalWeakTable<IModule, LoadContext> Contexts = [];
 
-    // Settings are written by people: what the module does not know is a mistake, and what it needs must be there.
+    // Settings are handwritten, so unknown keys and missing required keys are errors.
     private static readonly JsonSerializerOptions SettingsForm = new(JsonSerializerDefaults.Web)
     {
         NumberHandling = JsonNumberHandling.Strict,
@@ -54,7 +54,7 @@ internal static class ModuleAssembly
         return [isHandler ? new HandlerModule((IBatchHandler)created) : (IModule)created];
     })[0];
 
-    /// <summary>Makes modules of an assembly in a context of its own, and says what is wrong in one line where that fails.</summary>
+    /// <summary>Creates modules from an assembly in its own load context. A failure becomes a one-line <see cref="ModuleLoadException"/>.</summary>
     public static IReadOnlyList<IModule> Load(string path, Func<Assembly, IReadOnlyList<IModule>> make)
     {
         try
@@ -71,7 +71,7 @@ internal static class ModuleAssembly
         }
     }
 
-    /// <summary>The public types that are modules, in order of their names.</summary>
+    /// <summary>Returns the public module types, sorted by name.</summary>
     public static IEnumerable<Type> ModulesOf(Assembly assembly) => TypesOf(assembly, typeof(IModule));
 
     private static IEnumerable<Type> TypesOf(Assembly assembly, Type contract) => assembly.GetExportedTypes()

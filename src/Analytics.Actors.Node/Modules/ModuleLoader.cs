@@ -24,12 +24,12 @@ internal sealed class ModuleLoader(
     private Dictionary<string, (ModuleConfiguration Made, IModule Module)> modules = new(StringComparer.Ordinal);
     private IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> codeTables = new Dictionary<string, IReadOnlyDictionary<string, string>>();
 
-    /// <summary>The enabled modules of a pipeline that have code. One that cannot be loaded answers every call with the reason.</summary>
+    /// <summary>Loads and returns the pipeline's enabled modules that have code. A module that cannot be loaded fails every call with the reason.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration pipeline)
     {
         lock (gate)
         {
-            // Modules may have been made with them.
+            // Modules may have been created with the previous code tables.
             if (modules.Count > 0 && !IsSame(codeTables, pipeline.CodeTables))
             {
                 foreach (var (_, made) in modules.Values) Retire(made);
@@ -52,9 +52,9 @@ internal sealed class ModuleLoader(
         }
     }
 
-    /// <summary>Looks whether the modules of a pipeline can be loaded here: finds their code, and loads it.</summary>
+    /// <summary>Checks that the modules of a pipeline can run on this node, by finding and loading their code.</summary>
     /// <param name="prepares">True if the pipeline is about to be applied. <see cref="Use"/> then runs the instances that have passed this check.</param>
-    /// <returns>Module, and why it cannot be loaded.</returns>
+    /// <returns>The modules that cannot be loaded, each with the reason.</returns>
     public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(PipelineConfiguration pipeline, bool prepares = false)
     {
         if (prepares) DiscardPrepared(_ => true);
@@ -132,7 +132,7 @@ internal sealed class ModuleLoader(
         IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
         JsonSerializer.Serialize(one) == JsonSerializer.Serialize(other);
 
-    // What its processes were told when they began.
+    // Compares the settings that a module's processes receive at startup.
     private static bool IsSame(ModuleConfiguration one, ModuleConfiguration other) =>
         (one.Code, one.Python, one.Settings, one.Pool) == (other.Code, other.Python, other.Settings, other.Pool) && one.Files.SequenceEqual(other.Files)
         && (one.SharesSettings, one.SharesFile) == (other.SharesSettings, other.SharesFile) && (one.MaxStations > 0) == (other.MaxStations > 0)

@@ -72,7 +72,7 @@ internal static partial class JsonNormalizer
                 var end = text.IndexOf(isLine ? "\n" : "*/", index + 2, StringComparison.Ordinal);
                 end = end < 0 ? text.Length : end;
                 var last = Math.Min(isLine ? end - 1 : end + 1, text.Length - 1);
-                // The reader takes the first two for the end of a line and refuses them; between records it knows no remarks.
+                // The JSON reader rejects U+2028 and U+2029 in comments as line breaks, and it accepts no comments between records.
                 for (var at = index; at <= last; at++) if (text[at] is '\u2028' or '\u2029' || isSequence && text[at] != '\n') Changed()[at] = ' ';
                 index = last;
                 continue;
@@ -107,12 +107,12 @@ internal static partial class JsonNormalizer
         '｝' => '}',
         '［' => '[',
         '］' => ']',
-        // Marks of byte order, of direction and of width zero.
+        // Byte order marks, direction marks and zero-width characters.
         '\uFEFF' or '\u2060' or '\u180E' or (>= '\u200B' and <= '\u200F') or (>= '\u202A' and <= '\u202E') => ' ',
         _ => char.IsWhiteSpace(letter) ? ' ' : letter,
     };
 
-    // No text goes over a line's end: the reader says so of what has none.
+    // A string cannot span lines. The JSON reader reports an unterminated string.
     private static int End(string text, int begin)
     {
         var index = begin + 1;
@@ -120,7 +120,7 @@ internal static partial class JsonNormalizer
         return Math.Min(index, text.Length - 1);
     }
 
-    // Certain where nothing but the next quote can end it, and what follows can follow a text.
+    // The end is unambiguous if the next quote is typographic and the following character may follow a string.
     private static int CurlyEnd(string text, int begin)
     {
         var end = begin + 1;

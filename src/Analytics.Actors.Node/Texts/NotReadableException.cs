@@ -16,9 +16,9 @@ internal sealed class NotReadableException(int line, int column, string why, str
     /// <summary>Returns the same error for a text that follows this many lines.</summary>
     public NotReadableException After(int lines) => new(line + lines, column, Message, likely);
 
-    /// <summary>What is wrong, and what to do.</summary>
-    /// <param name="file">The file; <c>-</c> is standard input.</param>
-    /// <param name="hasOption">Whether whoever reads it has the option <c>--encoding</c>.</param>
+    /// <summary>Returns the error message with advice on how to correct the file.</summary>
+    /// <param name="file">The file name, or <c>-</c> for standard input.</param>
+    /// <param name="hasOption">Whether the command has the <c>--encoding</c> option.</param>
     public string Advice(string file, bool hasOption)
     {
         if (likely is null) return Message;

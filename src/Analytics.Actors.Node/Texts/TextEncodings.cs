@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Texts;
 /// </summary>
 internal static class TextEncodings
 {
-    /// <summary>Names that the option takes, for messages.</summary>
+    /// <summary>The encoding names that the option accepts, for error messages.</summary>
     public const string Known = "utf-8, utf-16, gbk, gb2312, gb18030, windows-1252, latin1, or another code page, such as big5 or windows-1251";
 
     private const string Gbk = "GBK";
@@ -22,11 +22,11 @@ internal static class TextEncodings
 
     private static ReadOnlySpan<byte> Strange => [0x81, 0x82, 0x83, 0x84, 0x86, 0x87, 0x88, 0x89, 0x8B, 0x8D, 0x8F, 0x90, 0x98, 0x9B, 0x9D];
 
-    /// <summary>Whether there is an encoding of that name, as people write it.</summary>
+    /// <summary>Returns whether the name is a known encoding, in any common spelling.</summary>
     public static bool IsKnown(string name) => Find(name) is not null;
 
-    /// <param name="named">The encoding, where the user names it. A byte-order mark says more.</param>
-    /// <exception cref="NotReadableException">The bytes are no text, or it is not certain which.</exception>
+    /// <param name="named">The encoding that the user specified, if any. A byte-order mark takes precedence.</param>
+    /// <exception cref="NotReadableException">The bytes are not text, or their encoding is ambiguous.</exception>
     public static string Decode(ReadOnlySpan<byte> bytes, string? named = null)
     {
         if (DetectBom(bytes) is var (marked, length)) return DecodeStrict(marked, bytes[length..]);
@@ -55,7 +55,7 @@ internal static class TextEncodings
         : bytes.StartsWith((ReadOnlySpan<byte>)[0x84, 0x31, 0x95, 0x33]) ? (Find("gb18030")!, 4)
         : null;
 
-    // Texts that programs read hold blanks, quotes and digits: half of each is a zero byte, always the same half.
+    // Machine-readable text contains spaces, quotes and digits. In UTF-16, each of them has a zero byte on the same side.
     private static Encoding? Unmarked16(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length % 2 != 0) return null;
@@ -82,7 +82,7 @@ internal static class TextEncodings
         }
         catch (DecoderFallbackException broken)
         {
-            // UTF-8's own finder of the place also knows what follows.
+            // NotUtf8 finds the position and also inspects the following bytes.
             if (encoding is UTF8Encoding) throw NotUtf8(bytes);
             throw At(encoding.GetString(bytes[..Math.Clamp(broken.Index, 0, bytes.Length)]),
                 $"invalid {encoding.WebName} character. The file is truncated or has another encoding");
@@ -104,7 +104,7 @@ internal static class TextEncodings
     private static string Legacy(ReadOnlySpan<byte> bytes, string name)
     {
         var encoding = Find(name)!;
-        // What was saved as UTF-8 meanwhile would come out garbled, line by line where files were joined.
+        // Reject lines that are already UTF-8, because they would be garbled. Concatenated files can mix encodings, so check each line.
         for (var at = 0; at < bytes.Length;)
         {
             var end = bytes[at..].IndexOf((byte)'\n') is var length and >= 0 ? at + length : bytes.Length;
@@ -116,7 +116,7 @@ internal static class TextEncodings
         }
 
         var text = DecodeStrict(encoding, bytes);
-        // Bytes that a code page leaves free come out as control characters.
+        // Bytes that the code page does not assign decode to control characters.
         var free = text.AsSpan().IndexOfAnyInRange('\u0080', '\u009F');
         return free < 0 ? text : throw At(text.AsSpan(0, free), $"invalid {name} character. The file has another encoding");
     }
@@ -138,7 +138,7 @@ internal static class TextEncodings
                 : $"the text is not UTF-8 and appears to be {(likely == Western ? "Windows-1252 (Western European)" : likely)}", likely);
     }
 
-    // Chinese stands in pairs of high bytes, mostly of the common characters; Western letters with accents stand between others.
+    // Chinese text consists of pairs of high bytes, mostly common characters. Western accented letters appear between ASCII letters.
     private static string? Likely(ReadOnlySpan<byte> bytes)
     {
         var (chinese, western, other) = (0, 0, 0);
@@ -156,9 +156,9 @@ internal static class TextEncodings
 
             var isWithinWord = begun > 0 && char.IsAsciiLetterLower((char)bytes[begun - 1])
                 || index < bytes.Length && char.IsAsciiLetterLower((char)bytes[index]);
-            // What Windows-1252 leaves free, or has for signs that hardly stand in a text.
+            // These bytes are unassigned in Windows-1252, or are symbols that rarely occur in text.
             if (run.IndexOfAny(Strange) >= 0) other++;
-            // Letters of pinyin, such as the u with two dots.
+            // Pinyin letters, such as u with a diaeresis.
             else if (run is [0xA8, _]) chinese++;
             else if (run.Length == 1 || run.Length == 2 && isWithinWord) western++;
             else if (run.Length % 2 != 0) other++;
@@ -187,7 +187,7 @@ internal static class TextEncodings
         for (var index = 0; index < bytes.Length; index++)
         {
             if (bytes[index] < 0x80) continue;
-            // Longer sequences are no Chinese in GBK.
+            // A longer UTF-8 sequence is not Chinese text in GBK.
             if (bytes[index] >= 0xE0 || bytes[index + 1] < 0xA1 || bytes[index] > 0xD7) return null;
             if (bytes[index] is >= 0xC6 and <= 0xCD or >= 0xD4 && found < 0) found = index;
             index++;
@@ -205,7 +205,7 @@ internal static class TextEncodings
 
     private static NotReadableException At(ReadOnlySpan<char> before, string why, string? likely = null)
     {
-        // Files of old Macs have carriage returns alone.
+        // Classic Mac OS files end lines with a lone carriage return.
         var lineEnd = before.Contains('\n') ? '\n' : '\r';
         return new NotReadableException(before.Count(lineEnd) + 1, before.Length - before.LastIndexOf(lineEnd), why, likely);
     }
@@ -222,9 +222,9 @@ internal static class TextEncodings
             case "utf8" or "utf8sig" or "utf8bom": return Encoding.UTF8;
             case "utf16" or "utf16le" or "unicode" or "ucs2": return Encoding.Unicode;
             case "utf16be": return Encoding.BigEndianUnicode;
-            // Each is a part of the next, and users do not know which they have.
+            // Each of these encodings is a subset of the next, and users rarely know which one they have.
             case "gb2312" or "gbk" or "gb18030" or "cp936" or "936" or "ms936" or "windows936" or "euccn": return CodePage(54936);
-            // Whoever says Latin 1 has Windows' signs in their file, or none of the difference.
+            // Files that users call Latin-1 either contain Windows-1252 characters or contain no bytes on which the two encodings differ.
             case "latin1" or "l1" or "iso88591" or "ansi1252" or "1252" or "cp1252" or "windows1252": return CodePage(1252);
         }
 

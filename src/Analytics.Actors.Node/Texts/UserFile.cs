@@ -10,13 +10,13 @@ internal static class UserFile
 {
     private const char ByteOrderMark = '\uFEFF';
 
-    /// <summary>The text of a file. Throws what <see cref="File.ReadAllBytes(string)"/> throws.</summary>
-    /// <param name="encoding">As the user names it; null: what the bytes say.</param>
-    /// <exception cref="NotReadableException">It is no text, or it is not certain in which encoding.</exception>
+    /// <summary>Reads the text of a file. Throws the same exceptions as <see cref="File.ReadAllBytes(string)"/>.</summary>
+    /// <param name="encoding">The encoding that the user specified, or null to detect the encoding.</param>
+    /// <exception cref="NotReadableException">The file is not text, or its encoding is ambiguous.</exception>
     public static string Read(string file, string? encoding = null) => Text(File.ReadAllBytes(file), encoding);
 
-    /// <summary>The text that a stream still has.</summary>
-    /// <exception cref="NotReadableException">It is no text, or it is not certain in which encoding.</exception>
+    /// <summary>Reads the remaining text of a stream.</summary>
+    /// <exception cref="NotReadableException">The content is not text, or its encoding is ambiguous.</exception>
     public static string Read(Stream stream, string? encoding = null)
     {
         using var bytes = new MemoryStream();
@@ -24,8 +24,8 @@ internal static class UserFile
         return Text(bytes.GetBuffer().AsSpan(0, (int)bytes.Length), encoding);
     }
 
-    /// <summary>The text that the bytes of a file stand for.</summary>
-    /// <exception cref="NotReadableException">They are no text, or it is not certain in which encoding.</exception>
+    /// <summary>Decodes the bytes of a file.</summary>
+    /// <exception cref="NotReadableException">The bytes are not text, or their encoding is ambiguous.</exception>
     public static string Text(ReadOnlySpan<byte> bytes, string? encoding = null)
     {
         var text = TextEncodings.Decode(bytes, encoding);
@@ -35,7 +35,7 @@ internal static class UserFile
         {
             var isLineBegin = plain.Length == 0 || plain[^1] == '\n';
             if (text[index] == ByteOrderMark && isLineBegin) continue;
-            // Alone it ended lines on old Macs.
+            // A lone carriage return is the line end of classic Mac OS.
             plain.Append(text[index] == '\r' && (index + 1 == text.Length || text[index + 1] != '\n') ? '\n' : text[index]);
         }
 

@@ -14,7 +14,7 @@ internal static partial class ConsoleLine
     public const string Uncertain =
         "cannot determine where the value starts in this console consumer line. Print the timestamp, partition, offset and key, but not the headers";
 
-    /// <summary>Whether a text may begin with such a line: JSON never has a capital letter there.</summary>
+    /// <summary>Returns whether a text may start with a console consumer line. JSON never starts with a capital letter.</summary>
     public static bool MayBegin(ReadOnlySpan<char> text) => !text.IsEmpty && char.IsAsciiLetterUpper(text[0]);
 
     /// <summary>Returns whether the line is a deprecation warning about options, which the console consumer prints among its records.</summary>
@@ -22,13 +22,13 @@ internal static partial class ConsoleLine
 
     public static bool Is(string text) => Beginning().IsMatch(text);
 
-    /// <summary>Reads a line; null where it is not certain what is key and what value.</summary>
+    /// <summary>Parses a line. Returns null if the boundary between key and value is ambiguous.</summary>
     public static RecordedLine? Read(string text, long line, string? topic)
     {
         var beginning = Beginning().Match(text);
         var rest = text[beginning.Length..];
         var at = 0;
-        // Only the value is JSON up to the end of the line: what stands before it has a tab behind it.
+        // Only the value is valid JSON up to the end of the line. Each preceding field ends with a tab.
         while (!IsJson(rest[at..]) && rest.IndexOf('\t', at) is var tab and >= 0) at = tab + 1;
         var before = rest[..at].Split('\t')[..^1];
         var isWithoutHeaders = beginning.Value.Contains("NO_HEADERS", StringComparison.Ordinal);

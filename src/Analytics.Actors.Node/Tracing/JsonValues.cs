@@ -19,7 +19,7 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
 {
     private const int ChunkBytes = 64 * 1024;
 
-    // Whoever reads the record decides how deep it may be.
+    // The consumer of the record enforces the depth limit.
     private static readonly JsonReaderOptions Options = new() { MaxDepth = int.MaxValue };
 
     private byte[] buffer = new byte[ChunkBytes];
@@ -27,15 +27,15 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
     private int end;
     private long line = 1;
 
-    // Characters of the line before what begins next.
+    // The number of characters on the current line before the next value.
     private int column;
     private bool isEnded;
     private bool isBegun;
 
-    /// <summary>The first byte that is not blank; null: there is none.</summary>
+    /// <summary>The first non-whitespace byte, or null if there is none.</summary>
     public byte? First => SkipBlanks() ? buffer[begin] : null;
 
-    /// <exception cref="TraceInputException">Something there is no JSON; the message names its line.</exception>
+    /// <exception cref="TraceInputException">A value is not valid JSON. The message names its line.</exception>
     public IEnumerable<FileValue> Values()
     {
         while (SkipBlanks())
@@ -45,7 +45,7 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         }
     }
 
-    /// <summary>Each line that is not blank, without its end.</summary>
+    /// <summary>Returns each non-blank line without its line ending.</summary>
     public IEnumerable<FileValue> Lines()
     {
         while (begin < end || Fill())
@@ -93,7 +93,7 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         }
     }
 
-    // How long the value is that begins here, and how many lines it passes.
+    // Returns the length of the next value and the number of line breaks in it.
     private (int Length, int Lines) Measure()
     {
         var scanned = 0;
@@ -135,7 +135,7 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         while (Fill() && end < wanted && !buffer.AsSpan(searched, end - searched).Contains((byte)'\n')) searched = end;
     }
 
-    // What has not been taken stays, at the buffer's beginning.
+    // Moves the unconsumed bytes to the start of the buffer before it reads more.
     private bool Fill()
     {
         if (isEnded) return false;
@@ -150,7 +150,7 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         return !isEnded;
     }
 
-    // Editors on Windows begin a file with a mark of its encoding.
+    // Windows editors start a file with a byte order mark.
     private void SkipMark()
     {
         isBegun = true;
@@ -159,7 +159,7 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         else if (IsWide(text)) throw new TraceInputException($"{name}: the text is UTF-16. Pass --encoding utf-16");
     }
 
-    /// <summary>Whether a text that begins so is in UTF-16, with its mark or without.</summary>
+    /// <summary>Returns whether the bytes start like UTF-16, with or without a byte order mark.</summary>
     public static bool IsWide(ReadOnlySpan<byte> text) =>
         text is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [0, not 0, ..] or [not 0, 0, ..];
 }

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Node.Tracing;
 /// </summary>
 internal static partial class RecordDefaults
 {
-    // 2025-11-04 11:00 in China, as the test kit for Python has it.
+    // 2025-11-04 11:00 China Standard Time, the same start as in the Python test kit.
     public const long StartMs = 1_762_225_200_000;
 
     // 2001-01-01. A charger whose clock was reset reports an earlier time.
@@ -158,7 +158,7 @@ internal static partial class RecordDefaults
         }
         catch (Exception none) when (none is JsonException or InvalidOperationException)
         {
-            // What is no JSON says nothing of its topic; its dead letter says why.
+            // Invalid JSON gives no hint about its topic. Its dead letter reports the error.
         }
     }
 }

@@ -36,13 +36,13 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     ];
     private static readonly string[] Web = ["Value", "Offset", "Key", "Partition", "Headers", "Timestamp"];
 
-    // Whether the first value was a recorded record; null before it.
+    // Whether the first value was a recorded record. Null before the first value.
     private bool? areRecorded = form switch { RecordedForm.ByForm => null, RecordedForm.Records => true, _ => false };
 
     private enum Writer { None, Own, Kcat, Web }
 
-    /// <summary>The text of a file that people may have edited, as <see cref="Read(Stream)"/> takes it.</summary>
-    /// <exception cref="TraceInputException">A text's end is not certain.</exception>
+    /// <summary>Normalizes the text of a possibly hand-edited file for <see cref="Read(Stream)"/>.</summary>
+    /// <exception cref="TraceInputException">The end of a string is ambiguous.</exception>
     public static Stream Edited(string name, string text) => Edited(name, [text]);
 
     /// <summary>Returns the same for a text that is read in chunks of whole lines. Reading the stream throws the errors.</summary>
@@ -76,7 +76,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         }
     }
 
-    /// <summary>A record as a line that <see cref="Read(Stream)"/> takes for the same record, byte for byte but for line breaks between its members.</summary>
+    /// <summary>Formats a record as a line that <see cref="Read(Stream)"/> restores byte for byte, except for line breaks between the value's fields.</summary>
     public static string Write(in LogRecord record, IReadOnlyList<RecordHeader> headers)
     {
         using var line = new MemoryStream();
@@ -104,7 +104,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         return Encoding.UTF8.GetString(line.GetBuffer(), 0, (int)line.Length);
     }
 
-    // Names and values by turns, as kcat has them: a name may come again.
+    // Names and values alternate, as in kcat's output, because a name may repeat.
     private static void Write(Utf8JsonWriter writer, RecordHeader[] headers)
     {
         if (headers.Length == 0) return;
@@ -124,7 +124,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         writer.WriteEndArray();
     }
 
-    // Null: it is no JSON, or would be taken for no value. Within a text there are no line breaks.
+    // Returns null if the value is not JSON or would be read as a tombstone. JSON strings contain no raw line breaks, so replacing them is safe.
     private static byte[]? OneLine(ReadOnlySpan<byte> value)
     {
         if (!Utf8.IsValid(value) || value.IsEmpty || value[0] <= ' ' || value[^1] <= ' ' || value.SequenceEqual("null"u8)) return null;
@@ -133,7 +133,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
             var reader = new Utf8JsonReader(value, new JsonReaderOptions { MaxDepth = int.MaxValue });
             while (reader.Read())
             {
-                // The whole has to be JSON.
+                // Reading to the end validates the whole value.
             }
         }
         catch (JsonException)
@@ -147,7 +147,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         return line;
     }
 
-    /// <exception cref="TraceInputException">A value cannot be used; the message names its line and what would be right.</exception>
+    /// <exception cref="TraceInputException">A value is invalid. The message names its line and the expected format.</exception>
     public IEnumerable<RecordedLine> Read(Stream input)
     {
         var values = new JsonValues(input, name, isSent ? "Pass --as lines to send each line unchanged" : Form, TextLimit.Value);
@@ -172,7 +172,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
 
     private IEnumerable<RecordedLine> Lines(FileValue value)
     {
-        // Most values that are sent are none, and need not be looked through.
+        // Most values to send are not recorded records, so avoid parsing them.
         if (form == RecordedForm.Values
             || (isSent && areRecorded != true && value.Bytes.AsSpan().IndexOf("\"topic\""u8) < 0 && value.Bytes.AsSpan().IndexOf("\"Offset\""u8) < 0))
         {
@@ -186,7 +186,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         var writer = WriterOf(json[0]);
         if (writer == Writer.None || (writer == Writer.Own && isSent)) return Line(value, json) is { } whole ? [whole] : [];
         var lines = json.EnumerateArray().Select(entry => Line(Within(value, entry), entry)).OfType<RecordedLine>().ToList();
-        // Web consoles list the newest first.
+        // Web consoles list the newest record first.
         return writer == Writer.Web ? lines.OrderBy(line => line.TimestampMs).ThenBy(line => line.Offset) : lines;
     }
 
@@ -210,7 +210,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         var headers = HeadersIn(json, writer == Writer.Web ? "Headers" : "headers", line).ToLookup(header => header.Name == Header.Origin);
         if (headers[true].LastOrDefault().Value is { } origin) record = record with { Origin = Encoding.UTF8.GetString(origin) };
         record = record with { Headers = [.. headers[false]] };
-        // Both would make sense, and what is sent cannot be taken back.
+        // Both interpretations are plausible, and a produced record cannot be withdrawn.
         if (isSent && form == RecordedForm.ByForm && topic is not null && record.Topic != topic)
             throw Error(line,
                 $"this line looks like a recorded record of topic {record.Topic}, but TOPIC is {topic}. Omit TOPIC to send the record to {record.Topic}, "
@@ -224,7 +224,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         if (json.TryGetProperty("topic", out var named) && named.ValueKind == JsonValueKind.String)
         {
             if (json.TryGetProperty("payload", out _) && json.TryGetProperty("offset", out _) && MayBe(json, Kcat)) return Writer.Kcat;
-            // One whose value is missing is told so, where nothing is sent.
+            // Unless records are sent, a line without a value counts as a recorded record, so that the missing value is reported.
             var isWhole = json.TryGetProperty("value", out _) != json.TryGetProperty("raw", out _);
             return isWhole ? MayBe(json, Own) ? Writer.Own : Writer.None
                 : !isSent && json.TryGetProperty("offset", out _) && HasOnly(json, Own) ? Writer.Own : Writer.None;
@@ -290,7 +290,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         Key = Content(json, "Key"),
     };
 
-    // An object with a value, or a list of them, for each name; or names and values by turns.
+    // Headers are either an object with one value or a list of values per name, or an array of alternating names and values.
     private IEnumerable<RecordHeader> HeadersIn(JsonElement json, string member, long line)
     {
         if (!json.TryGetProperty(member, out var headers) || headers.ValueKind == JsonValueKind.Null) return [];
@@ -310,7 +310,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     private RecordHeader HeaderOf(string name, JsonElement value, long line) =>
         new(name, value.ValueKind == JsonValueKind.Object && value.TryGetProperty("raw", out _) ? Base64(value, "raw", line) : Content(value));
 
-    // Tools write what they read as text, unless they have decoded it themselves.
+    // Tools write the content as a string, unless they have decoded it themselves.
     private static byte[]? Content(JsonElement json, string member) => json.TryGetProperty(member, out var value) ? Content(value) : null;
 
     private static byte[]? Content(JsonElement value) =>
@@ -318,7 +318,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         : value.ValueKind == JsonValueKind.String ? Encoding.UTF8.GetBytes(value.GetString()!)
         : JsonMarshal.GetRawUtf8Value(value).ToArray();
 
-    // Null is a record without a value. The JSON value null has to be written as bytes.
+    // A null "value" is a tombstone. A record whose value is the JSON literal null must use "raw".
     private byte[]? ValueOf(JsonElement json, long line)
     {
         var hasValue = json.TryGetProperty("value", out var value);
@@ -346,7 +346,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) && number >= 0 && number <= max ? number
         : throw Error(line, $"\"{member}\" must be a non-negative integer. {Form}");
 
-    // As Kafka gave it: a record may carry any number there, and what becomes of it is to be seen.
+    // Accept any integer, because Kafka allows any timestamp and a trace should show its effect.
     private long? Timestamp(JsonElement json, string member, long line) =>
         !json.TryGetProperty(member, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number

@@ -11,10 +11,10 @@ namespace Analytics.Actors.Node.Tracing;
 /// <summary>Feeds recorded records to an <see cref="OfflineRunner"/> and writes the effects as JSON Lines.</summary>
 internal static class TraceFile
 {
-    /// <param name="file">The records' name, for messages.</param>
-    /// <param name="topic">That of values that name none; null: the one of the pipeline that fits them.</param>
-    /// <param name="settleMs">So much time passes after the last record.</param>
-    /// <exception cref="TraceInputException">A line cannot be used.</exception>
+    /// <param name="file">The name of the input, for error messages.</param>
+    /// <param name="topic">The topic of values that name none, or null to infer the topic from the pipeline.</param>
+    /// <param name="settleMs">The virtual time that passes after the last record.</param>
+    /// <exception cref="TraceInputException">A line is invalid.</exception>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, string records, TextWriter output, int shards = 1,
         string? topic = null, long settleMs = 0)
@@ -23,7 +23,7 @@ internal static class TraceFile
         Run(pipeline, modules, file, [.. new RecordedLines(file, topic).Read(input)], output, shards, settleMs);
     }
 
-    /// <summary>The same of lines that have been read.</summary>
+    /// <summary>Runs lines that have already been parsed.</summary>
     public static void Run(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, string file, IReadOnlyList<RecordedLine> read, TextWriter output,
         int shards = 1, long settleMs = 0) =>

@@ -19,10 +19,10 @@ internal sealed partial class HugePages
     private const int Collapse = 25;
     private const ulong PageBytes = 2UL * 1024 * 1024;
 
-    // The collector's regions are so large and so aligned; stacks are not both, and of the C library's arenas only one that has grown large.
+    // Garbage collector regions have this size and alignment. Stacks do not have both, and a C library arena has both only after it has grown large.
     private const ulong RegionBytes = 4UL * 1024 * 1024;
 
-    // What one call gathers: whoever needs a new page just then waits for that of one.
+    // The bytes collapsed per system call. A thread that needs a new page at that moment waits for at most one such call.
     private const ulong CallBytes = 8 * PageBytes;
 
     private readonly bool isAllowed = IsAllowed;
@@ -30,7 +30,7 @@ internal sealed partial class HugePages
     private long roundAfter;
     private ulong next;
 
-    /// <summary>The system leaves it to each process, or does it for all.</summary>
+    /// <summary>Whether transparent huge pages are in <c>madvise</c> or <c>always</c> mode.</summary>
     public static bool IsAllowed
     {
         get
@@ -47,26 +47,23 @@ internal sealed partial class HugePages
         }
     }
 
-    /// <summary>
-    /// There is something to gather: the heap is large, and the full collection that changed it has not been followed by a whole
-    /// <see cref="Gather(TimeSpan, long)"/>.
-    /// </summary>
-    /// <param name="heapBytes">What the heap has of the system.</param>
-    /// <param name="fullCollections">So far.</param>
+    /// <summary>Returns true if the heap is large and no complete <see cref="Gather(TimeSpan, long)"/> pass has followed the last full collection.</summary>
+    /// <param name="heapBytes">The committed size of the heap.</param>
+    /// <param name="fullCollections">The number of full collections so far.</param>
     public bool IsDue(long heapBytes, long fullCollections) => heapBytes >= MinHeapBytes && gatheredAfter != fullCollections;
 
-    /// <summary>Gathers the heap, from where the last time ended.</summary>
-    /// <param name="limit">About how long it may take; the rest is left to the next time.</param>
-    /// <param name="fullCollections">So far.</param>
+    /// <summary>Collapses the heap into huge pages, resuming where the previous call stopped.</summary>
+    /// <param name="limit">The approximate time limit. The next call does the remaining work.</param>
+    /// <param name="fullCollections">The number of full collections so far.</param>
     public void Gather(TimeSpan limit, long fullCollections)
     {
-        // One that comes in the midst changes what was gathered before it.
+        // A collection in the middle of a pass changes the memory that the pass has already collapsed.
         if (next == 0) roundAfter = fullCollections;
         if (isAllowed && !Gather(limit)) return;
         (gatheredAfter, next) = (roundAfter, 0);
     }
 
-    // False where the time was too short.
+    // Returns false if the time ran out.
     private bool Gather(TimeSpan limit)
     {
         var begun = Stopwatch.GetTimestamp();
@@ -79,7 +76,7 @@ internal sealed partial class HugePages
                 {
                     if (Stopwatch.GetElapsedTime(begun) > limit) return false;
                     var bytes = Math.Min(CallBytes, (end - first) / PageBytes * PageBytes);
-                    // What is refused, as by a kernel before 6.1, stays as it is.
+                    // If the kernel rejects the request, as kernels before 6.1 do, the memory stays unchanged.
                     _ = madvise((nuint)first, (nuint)bytes, Collapse);
                     first += bytes;
                 }
@@ -87,13 +84,13 @@ internal sealed partial class HugePages
         }
         catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or EntryPointNotFoundException or DllNotFoundException)
         {
-            // No /proc, or another system's library.
+            // The system has no /proc or has a different C library.
         }
 
         return true;
     }
 
-    // Private memory that may be written and belongs to no file: "7f4651800000-7f4652cb9000 rw-p 00000000 00:00 0".
+    // Matches private, writable, anonymous mappings: "7f4651800000-7f4652cb9000 rw-p 00000000 00:00 0".
     private static bool TryRead(string line, out ulong first, out ulong end)
     {
         (first, end) = (0, 0);

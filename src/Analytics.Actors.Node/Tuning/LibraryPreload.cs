@@ -14,7 +14,10 @@ internal sealed class LibraryPreload : IAsyncDisposable
 
     private readonly Task loading = Once.Value;
 
-    /// <summary>A process must not end in the midst of loading a native library. What failed fails again where it is needed, and is told there.</summary>
+    /// <summary>
+    /// Waits for the preload, because a process must not exit while it loads a native library. Errors are ignored here: they recur and are reported on
+    /// first use.
+    /// </summary>
     public async ValueTask DisposeAsync() => await loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private static Task LoadAsync()

@@ -28,7 +28,7 @@ internal sealed class MemoryTrimmer : IDisposable
     private long? collectedAt;
     private TimeSpan patience = MinDelay;
 
-    /// <param name="hugePages">Gathers a large heap; null: nothing does.</param>
+    /// <param name="hugePages">Collapses a large heap into huge pages. Null disables this.</param>
     public MemoryTrimmer(ILogger logger, HugePages? hugePages = null)
     {
         this.logger = logger;
@@ -41,16 +41,16 @@ internal sealed class MemoryTrimmer : IDisposable
 
     public void Dispose() => timer.Dispose();
 
-    /// <summary>What is to be done for the managed heap now.</summary>
+    /// <summary>Decides which garbage collection, if any, to force.</summary>
     public static MemoryStep Decide(in MemoryReading reading)
     {
         var (isOver, isIdle) = (IsSpikeOver(reading), IsIdle(reading));
-        // A heap that works may hold as much again as what lives in it; what is far beyond that was a flood's.
+        // A busy heap may commit twice its live size. Memory far beyond that is left over from a load spike.
         var isBloated = reading.Committed - reading.Live > Math.Max(64 * Megabyte, reading.Live) && reading.SinceCollection >= reading.Patience;
         if (!isOver && !isIdle && !isBloated) return MemoryStep.None;
-        // Compacting stops all threads, for about a millisecond per megabyte that lives.
+        // Compaction stops all threads for about one millisecond per live megabyte.
         if (reading.Live <= 128 * Megabyte) return MemoryStep.Compact;
-        // Beside the work nothing is compacted: it finds what a flood has left, and gains nothing of a heap that works.
+        // A background collection does not compact. It frees the garbage of a load spike, but gains nothing on a busy heap.
         return isOver || isIdle ? MemoryStep.Background : MemoryStep.None;
     }
 
@@ -69,12 +69,12 @@ internal sealed class MemoryTrimmer : IDisposable
     private static bool IsSpikeOver(in MemoryReading reading) =>
         reading.PeakAllocated >= 32 * Megabyte && reading.Allocated <= reading.PeakAllocated / 4 && reading.SinceCollection >= SpikeEvery;
 
-    // So is what stations were that have left memory since.
+    // An idle heap also holds garbage, from stations that were evicted since the last collection.
     private static bool IsIdle(in MemoryReading reading) => reading.Allocated < 5 * Megabyte && reading.SinceCollection >= IdleEvery;
 
     private void Check()
     {
-        // One that takes longer than the pause between two.
+        // A check may take longer than the timer interval.
         if (!gate.TryEnter()) return;
         try
         {
@@ -139,7 +139,7 @@ internal enum MemoryStep
 {
     None,
 
-    /// <summary>Collected and compacted while all threads wait.</summary>
+    /// <summary>A compacting collection, during which all threads are paused.</summary>
     Compact,
 
     /// <summary>A background collection, during which threads keep running.</summary>

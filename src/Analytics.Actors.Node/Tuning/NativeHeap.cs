@@ -9,11 +9,10 @@ namespace Analytics.Actors.Node.Tuning;
 /// </summary>
 internal static partial class NativeHeap
 {
-    // M_ARENA_MAX of malloc.h.
+    // M_ARENA_MAX in malloc.h.
     private const int ArenasMax = -8;
 
-    // So many threads allocate without waiting for each other; those that are busy at once are fewer. The runtime has as many already
-    // when the program begins.
+    // This many threads can allocate without contention, and fewer are busy at once. The runtime already has this many arenas when the program starts.
     private const int Arenas = 4;
 
     /// <summary>Limits the number of arenas. Call this first, because existing arenas are never removed.</summary>
@@ -30,7 +29,7 @@ internal static partial class NativeHeap
         }
     }
 
-    /// <summary>Gives the system back what is free.</summary>
+    /// <summary>Returns free memory to the operating system.</summary>
     public static void Trim()
     {
         if (!OperatingSystem.IsLinux()) return;

@@ -22,7 +22,7 @@ internal sealed class LegacyOutputs(ShardSettings settings, IReadOnlyList<Legacy
         Topics = pipeline.Topics.ToDictionary(topic => topic.Key, topic => topic.Value with { HasUploadFormat = false }, StringComparer.Ordinal),
     };
 
-    /// <summary>The topics that it read, and whose results stay in their stations by now.</summary>
+    /// <summary>Returns the output topics that the earlier release read back and whose results the current release keeps in their stations.</summary>
     public static IReadOnlyList<TopicConfiguration> TopicsOf(PipelineConfiguration pipeline) =>
         [.. AsLegacy(pipeline).SourceTopics.Where(topic => topic.OutputOf is not null && pipeline.IsLocalOutput(topic.Name))];
 

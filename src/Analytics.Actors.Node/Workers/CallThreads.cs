@@ -13,7 +13,7 @@ namespace Analytics.Actors.Node.Workers;
 /// bounded per module. A module that reaches the bound waits for its own calls and does not delay other modules.</remarks>
 internal sealed class CallThreads : ICallExecutor, IDisposable
 {
-    /// <summary>Threads of which none is done for so long although calls wait are held up by blocked code.</summary>
+    /// <summary>The threads count as blocked if calls are queued and no call completes for this long.</summary>
     public static readonly TimeSpan StallAfter = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The maximum number of blocked calls per module that do not count toward the concurrency limit.</summary>
@@ -40,7 +40,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     private bool isTimerRunning;
     private bool isClosed;
 
-    /// <param name="codeOf">The module as it is when a call of it begins; null: there is none.</param>
+    /// <param name="codeOf">Returns the module's current code when a call starts, or null if the module has no code.</param>
     public CallThreads(string name, int limit, Func<string, IModule?> codeOf, TimeProvider time)
     {
         (this.name, this.limit, this.codeOf, this.time) = (name, limit, codeOf, time);
@@ -65,7 +65,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private int Backlog => waiting + readyGroups;
 
-    // Calls that take up room.
+    // The calls that count toward the concurrency limit.
     private int Active => running.Count - blocked.Count;
 
     public void Enqueue(IReadOnlyList<ModuleCall> orders, Action<ModuleCall, CallReport> answer)
@@ -137,8 +137,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         return (queues[^1].Calls, queues[^1].Groups);
     }
 
-    // On another thread, because what the module registered may block or throw. Never disposed: it has no timer, and the module may hold its token for
-    // longer than the call.
+    // Cancels on another thread, because the module's callbacks may block or throw. The source is never disposed: it has no timer, and the module may keep
+    // its token after the call.
     private static void Cancel(CancellationTokenSource cancellation) => _ = cancellation.CancelAsync();
 
     private async ValueTask<CallOutcome> RunAsync(ScheduledCall call, CancellationToken cancellation)
@@ -146,7 +146,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         try
         {
             if (codeOf(call.Call.Module.Name) is not { } module) return CallOutcome.WithoutCodeFor(call.Call);
-            // Until this method returns: the thread has none.
+            // The thread has no activity of its own, and this one applies only until the method returns.
             if (call.Trace() is { } activity) Activity.Current = activity;
             var result = module.CallAsync(call.Call.Input, cancellation);
             CrashPoint.Reached(CrashPoint.ModuleRunning);
@@ -188,7 +188,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private async Task EndAsync(ScheduledCall call, ValueTask<CallOutcome> outcome) => End(call, await outcome.ConfigureAwait(false), false);
 
-    /// <param name="isBack">The thread that ran it takes the next one.</param>
+    /// <param name="isBack">True if the thread that ran the call takes the next call.</param>
     private void End(ScheduledCall call, in CallOutcome outcome, bool isBack)
     {
         lock (gate)
@@ -198,7 +198,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             else Wake();
         }
 
-        // Nobody else knows it any more.
+        // No lock is needed, because no other thread references the call any more.
         call.End(outcome, call.Elapsed(time));
     }
 
@@ -245,8 +245,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         for (var woken = 0; woken < Math.Min(readyGroups, limit); woken++) Wake();
     }
 
-    // Under the gate: one more thread goes to work if there is work and room for it. A thread that was woken or started
-    // and has not come yet counts already: else two calls would wait for one thread.
+    // Requires the gate. Wakes or starts one thread if there is work and capacity. A thread that was woken or started but has not arrived yet already
+    // counts, because otherwise two calls would wait for one thread.
     private void Wake()
     {
         if (Backlog <= coming || Active + coming >= limit) return;
@@ -282,7 +282,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                         break;
                     }
 
-                    // Room that was lent made more threads than there is room for: those go again.
+                    // Blocked calls may have caused more threads than the limit. The surplus threads exit.
                     if (isClosed || idle >= limit) return;
                     idle++;
                     Monitor.Wait(gate);
@@ -296,7 +296,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                 continue;
             }
 
-            // Where the module waits for something, this thread is free at once, and the answer comes by itself.
+            // If the module awaits something, this thread is free immediately and the outcome arrives asynchronously.
             var outcome = RunAsync(call, cancellation.Token);
             isComing = outcome.IsCompletedSuccessfully;
             if (isComing) End(call, outcome.Result, true);

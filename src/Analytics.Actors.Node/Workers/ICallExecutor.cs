@@ -7,18 +7,18 @@ namespace Analytics.Actors.Node.Workers;
 /// </summary>
 internal interface ICallExecutor
 {
-    /// <summary>Takes calls, and runs each in its turn. A place that is closed takes none.</summary>
+    /// <summary>Queues calls and runs them in turn. A closed executor ignores new calls.</summary>
     /// <param name="orders">All calls that are ready, so that they share one wake-up. The caller reuses the list.</param>
-    /// <param name="answer">Called on a thread of the place; again where the call's time was up first.</param>
+    /// <param name="answer">Called on a thread of the executor. It is called a second time if the call timed out before it ended.</param>
     void Enqueue(IReadOnlyList<ModuleCall> orders, Action<ModuleCall, CallReport> answer);
 
-    /// <summary>Drops the waiting calls that are not wanted, and asks the running ones to end.</summary>
+    /// <summary>Drops the matching queued calls and cancels the matching running calls.</summary>
     void Drop(Predicate<ModuleCall> unwanted);
 
-    /// <summary>Calls whose code runs, those past their time among them.</summary>
+    /// <summary>The calls whose code is running, including calls that have timed out.</summary>
     IReadOnlyList<ScheduledCall> Running { get; }
 
-    /// <summary>How many calls of each module wait.</summary>
+    /// <summary>The number of queued calls per module.</summary>
     IReadOnlyList<KeyValuePair<string, int>> Waiting { get; }
 }
 

@@ -5,42 +5,42 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>A worker process that runs the calls of one module. Messages to it are sent in order and never block the sender.</summary>
 internal interface IWorker
 {
-    /// <summary>The process; 0 while it has not started.</summary>
+    /// <summary>The process id, or 0 until the process has started.</summary>
     int ProcessId { get; }
 
-    /// <param name="traceParent">The trace context of the call; null: it is of no trace.</param>
+    /// <param name="traceParent">The trace context of the call, or null if the call is not traced.</param>
     void Call(uint number, ModuleInput input, string? traceParent);
 
     /// <summary>Calls a vectorized module with the inputs of different stations.</summary>
     void Call(uint number, IReadOnlyList<ModuleInput> inputs, string? traceParent) =>
         throw new NotSupportedException("This worker does not run vectorized modules.");
 
-    /// <summary>The call's time is up: it is asked to end. Only code that waits can hear it.</summary>
+    /// <summary>Asks a call that has timed out to stop. Only code that awaits can observe the cancellation.</summary>
     void Cancel(uint number);
 
-    /// <summary>The worker gives back the calls that it has not begun.</summary>
+    /// <summary>Asks the worker to return the calls that it has not started.</summary>
     void Recall();
 
-    /// <summary>The process ends when it has done what it was told.</summary>
+    /// <summary>Asks the process to exit after it has handled all messages sent so far.</summary>
     void End();
 
-    /// <summary>The process ends now.</summary>
+    /// <summary>Terminates the process immediately.</summary>
     void Kill();
 
-    /// <summary>What it holds in memory.</summary>
+    /// <summary>The memory usage of the process.</summary>
     long MemoryBytes { get; }
 }
 
 /// <summary>The cause of a worker process's exit.</summary>
 internal enum WorkerExit
 {
-    /// <summary>Itself, or its node.</summary>
+    /// <summary>The process exited by itself, or its node stopped it.</summary>
     Own,
 
-    /// <summary>Somebody else, by hand.</summary>
+    /// <summary>Another process or a user killed the process.</summary>
     Killed,
 
-    /// <summary>It held too much memory, or the system had none left.</summary>
+    /// <summary>The process used too much memory, or the system ran out of memory.</summary>
     Memory,
 }
 
@@ -54,6 +54,6 @@ internal interface IWorkerListener
     /// <param name="how">A description of the exit, with the last lines that the process wrote.</param>
     void OnExited(IWorker worker, string how, WorkerExit end);
 
-    /// <summary>The module's code printed a line.</summary>
+    /// <summary>Reports a line that the module's code printed.</summary>
     void OnOutput(IWorker worker, string line);
 }

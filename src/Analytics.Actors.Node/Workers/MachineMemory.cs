@@ -11,13 +11,13 @@ namespace Analytics.Actors.Node.Workers;
 /// <param name="root">The root directory that contains /proc and /sys. Tests supply their own files.</param>
 internal sealed class MachineMemory(string root = "/")
 {
-    // With less than this part of it left, processes may soon be ended for want of memory.
+    // If less than 1/20 of the memory is free, the OOM killer may soon kill processes.
     private const int ShortBelow = 20;
 
     /// <summary>The number of processes that the OOM killer has killed since boot, or 0 if the system does not report it.</summary>
     public long OomKills => Number("proc/vmstat", "oom_kill ") ?? 0;
 
-    /// <summary>What each of so many workers may hold so that as much is left for the node; null while memory is not short.</summary>
+    /// <summary>Returns the memory limit per worker that leaves an equal share for the node, or null if memory is not short.</summary>
     public long? ShareOf(int workers) => TightestLimit() is { } found && found.Free < found.All / ShortBelow ? found.All / (workers + 1) : null;
 
     private (long All, long Free)? TightestLimit()
@@ -31,7 +31,7 @@ internal sealed class MachineMemory(string root = "/")
         return limits.Select(limit => ((long, long Free)?)limit).MinBy(limit => limit!.Value.Free);
     }
 
-    // The groups that this process is in, each within the next; of version 1, or of version 2, which has no names.
+    // Returns the cgroups of this process, innermost first. Version 1 entries have controller names, and version 2 entries have none.
     private IEnumerable<(string Folder, bool IsFirst)> Groups()
     {
         foreach (var line in Lines("proc/self/cgroup"))
@@ -46,7 +46,7 @@ internal sealed class MachineMemory(string root = "/")
         }
     }
 
-    // What files hold that nobody reads is given up when it is needed.
+    // Inactive file cache counts as free, because the kernel reclaims it on demand.
     private (long All, long Free)? Limit(string all, string used, string parts, string files) =>
         Number(all, "") is { } most && Number(used, "") is { } now ? (most, most - now + (Number(parts, files) ?? 0)) : null;
 

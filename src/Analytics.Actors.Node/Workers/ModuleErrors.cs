@@ -15,7 +15,7 @@ internal static class ModuleErrors
         _ => $"{failure.GetType().Name}: {failure.Message}{Place(failure)}",
     };
 
-    // The innermost line that its writer can change; none where there are no symbols.
+    // Returns the innermost source line in the user's code, or an empty string if there are no symbols.
     private static string Place(Exception failure)
     {
         foreach (var frame in new StackTrace(failure, fNeedFileInfo: true).GetFrames())

@@ -12,7 +12,7 @@ internal static class NodeVariables
     private static bool IsNodeVariable(string variable) =>
         Names.Contains(variable) || (variable.StartsWith("ANALYTICS_", StringComparison.OrdinalIgnoreCase) && variable != KafkaNative.FileVariable);
 
-    /// <summary>Takes from a process's environment what it says of nodes: passwords among it.</summary>
+    /// <summary>Removes the node's variables, which may contain passwords, from a process's environment.</summary>
     public static ProcessStartInfo WithoutNodeVariables(ProcessStartInfo start)
     {
         foreach (var variable in start.Environment.Keys.Where(IsNodeVariable).ToList()) start.Environment.Remove(variable);

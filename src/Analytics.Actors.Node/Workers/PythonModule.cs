@@ -89,7 +89,7 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
 
     private ProcessStartInfo Start(string interpreter)
     {
-        // The name is for whoever looks at the processes.
+        // The module name is passed only so that it appears in process listings.
         var start = new ProcessStartInfo(interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), Name])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Node.Workers;
 /// </summary>
 internal static class PythonShims
 {
-    // All of these managers call it so. A user's own script may prepare what the interpreter needs: it is run each time.
+    // All version managers use this folder name. A user's own wrapper script may set up the interpreter's environment, so it runs every time.
     private const string Folder = "shims";
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
@@ -22,7 +22,7 @@ internal static class PythonShims
         if (Path.GetFileName(Path.GetDirectoryName(program)) != Folder) return program;
         var found = Known.GetOrAdd(program, static program => new Lazy<string?>(() => Ask(program)));
         if (found.Value is { } interpreter && File.Exists(interpreter)) return interpreter;
-        // Its version may have been replaced by another one.
+        // The interpreter may have been replaced by another version.
         Known.TryRemove(KeyValuePair.Create(program, found));
         return program;
     }
@@ -42,7 +42,7 @@ internal static class PythonShims
         }
         catch (Exception failure) when (failure is Win32Exception or InvalidOperationException)
         {
-            // The worker is about to start the same, and tells why that fails.
+            // The worker is about to start the same program and reports why that fails.
             return null;
         }
     }

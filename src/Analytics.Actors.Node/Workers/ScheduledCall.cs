@@ -34,13 +34,13 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
     /// <summary>True if the outcome is no longer needed.</summary>
     public bool IsDropped { get; private set; }
 
-    /// <summary>Its time was up before its code returned.</summary>
+    /// <summary>True if the call timed out before its code returned.</summary>
     public bool IsTimedOut { get; private set; }
 
     /// <summary>Returns how long the call's code has been running, or zero while the call is queued.</summary>
     public TimeSpan Elapsed(TimeProvider time) => begunAt is not 0 and var since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
-    /// <summary>How long its code has run past its time; less than nothing while it has time.</summary>
+    /// <summary>Returns how long the code has run past its timeout. The value is negative before the timeout.</summary>
     public TimeSpan Overdue(TimeProvider time) => Elapsed(time) - TimeSpan.FromMilliseconds(order.Module.CallTimeoutMs);
 
     public void Begin(TimeProvider time)
@@ -54,14 +54,14 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
     public bool Drop(Predicate<ModuleCall> unwanted) =>
         IsDropped |= Group is null ? unwanted(order) : Group.Calls.Count(call => call.Drop(unwanted)) == Group.Calls.Count;
 
-    /// <summary>Its code goes to where it runs: the trace that it is of, if any, hears of that. What ran before without an answer is not told.</summary>
+    /// <summary>Starts the call's span, if the call is traced, when the call is dispatched. An earlier run that produced no outcome is not reported.</summary>
     public Activity? Trace() => Group is null ? activity = Traces.BeginCall(order) : Group.Trace();
 
     /// <summary>Resets the call to the queued state, so that it can run again.</summary>
     public void Requeue() => begunAt = 0;
 
-    /// <summary>Answers for a call whose time is up.</summary>
-    /// <returns>True once: its code is to be asked to end.</returns>
+    /// <summary>Reports a timeout if the call is overdue.</summary>
+    /// <returns>True exactly once. The caller must then cancel the call's code.</returns>
     public bool TimeOut(TimeProvider time)
     {
         if (IsTimedOut || Overdue(time) < TimeSpan.Zero) return false;
@@ -76,14 +76,14 @@ internal class ScheduledCall(ModuleCall order, Action<ModuleCall, CallReport> an
         answer(order, Timed(new CallOutcome(CallOutcomeKind.Timeout, default, $"timed out after {order.Module.CallTimeoutMs} ms"), ran, false));
     }
 
-    /// <summary>Its code runs no more, or never will.</summary>
-    /// <param name="ran">For how long it ran.</param>
+    /// <summary>Reports that the call's code has stopped or will never run.</summary>
+    /// <param name="ran">How long the code ran.</param>
     public void End(in CallOutcome outcome, TimeSpan ran)
     {
         answer(order, IsTimedOut ? new CallReport(null, ran, true) : Timed(outcome, ran, true));
     }
 
-    // A process that stood still was not at work for longer than the call may take.
+    // The duration is capped at the call timeout, so that a suspended process does not count as busy for longer.
     private CallReport Timed(in CallOutcome outcome, TimeSpan ran, bool isReleased)
     {
         if (activity is not null) Traces.EndCall(activity, outcome);

@@ -30,7 +30,7 @@ internal sealed record WorkerStatus(IReadOnlyList<int> Processes, string? Failur
 /// fails immediately. Its shard counts that failure, and the shard's next owner continues the count.</para></remarks>
 internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDisposable
 {
-    /// <summary>A process that has not loaded the module after so long is ended.</summary>
+    /// <summary>A process that has not loaded the module within this time is killed.</summary>
     public static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(60);
 
     private const double AheadMs = 2;
@@ -46,13 +46,13 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private static readonly TimeSpan SlowAfter = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MemoryEvery = TimeSpan.FromSeconds(1);
 
-    // Another process costs as much as many calls: only for a wait that lasts.
+    // Starting a process costs as much as many calls, so a backlog must last this long first.
     private static readonly TimeSpan GrowAfter = TimeSpan.FromMilliseconds(100);
 
     // The grace period before a process is killed after a call has timed out, and the wait for a killed process to exit.
     private static readonly TimeSpan KillGrace = TimeSpan.FromSeconds(1);
 
-    // What a module has registered to run at its end may take so long.
+    // The time limit for a module's exit handlers.
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
@@ -66,7 +66,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private readonly TaskCompletionSource<string?> loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource allEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // Held while calls are answered too: a second answer must not overtake the first.
+    // Also held while calls are reported, so that a call's second report cannot overtake the first.
     private readonly Lock gate = new();
     private readonly LinkedList<WorkerCall> waiting = new();
     private readonly Queue<WorkerCall> suspects = new();
@@ -88,8 +88,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private bool isRetired;
     private bool isClosed;
 
-    /// <param name="start">Begins a process, which tells this group what happens.</param>
-    /// <param name="shareOfMemory">What a process may hold where the limits do not say it; null: anything.</param>
+    /// <param name="start">Starts a process that reports its events to this group.</param>
+    /// <param name="shareOfMemory">Returns the memory limit per process if the limits specify none. Null means unlimited.</param>
     public WorkerGroup(
         WorkerLimits limits, Func<IWorkerListener, IWorker> start, WorkerLog log, TimeProvider time, Func<long?> shareOfMemory, bool isVectorized = false)
     {
@@ -156,8 +156,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
-    /// <summary>Begins a first process, so that the module is loaded, and known to load, before it is called.</summary>
-    /// <returns>Why it could not be loaded at the first attempt; null: it was.</returns>
+    /// <summary>Starts the first process, to load the module and verify that it loads before the first call.</summary>
+    /// <returns>The reason why the first attempt failed, or null if the module was loaded.</returns>
     public Task<string?> LoadAsync()
     {
         lock (gate)
@@ -211,7 +211,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
-    /// <summary>No more calls come: the processes end when those that are there are answered.</summary>
+    /// <summary>Stops the processes after the existing calls have completed. No more calls will arrive.</summary>
     public void Retire()
     {
         lock (gate)
@@ -274,7 +274,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                         log.Forked(worker.ProcessId);
                         break;
                     case WorkerReply.Returned:
-                        // In front of those that came later, in the order in which they went out.
+                        // Returned calls are queued ahead of later calls, in the order in which they were sent.
                         if (Take(slot, message.Number) is not { } call) break;
                         call.Requeue();
                         if (returned is null) waiting.AddLast(call);
@@ -300,7 +300,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             slots.Remove(slot);
             var running = RunningIn(slot).ToList();
             if (slot.IsTooLarge) end = WorkerExit.Memory;
-            // Nobody else can have taken it.
+            // No other call can have used the memory.
             if (end == WorkerExit.Memory && running.Count == 1) running[0].IsSuspect = true;
             var isExpected = running.Exists(call => call.Group is { IsIsolating: true });
             var repeated = running.Where(call => !IsSettled(slot, call, how, end)).ToList();
@@ -319,11 +319,11 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     void IWorkerListener.OnOutput(IWorker worker, string line) => log.Printed(worker.ProcessId, line);
 
-    // What becomes of a call that ran when its process ended; false: it is simply repeated.
+    // Handles a call that was running when its process exited. Returns false if the call is simply retried.
     private bool IsSettled(Slot slot, WorkerCall call, string how, WorkerExit end)
     {
         if (call.IsDropped || call.IsTimedOut) Fail(call, "the call was canceled or has timed out");
-        // Whose fault it was is known: another call's.
+        // Another call is known to be at fault.
         else if (slot.IsHung) return false;
         // A group of several stations is split instead of repeated.
         else if (call.Group is { Calls.Count: > 1 } || (call.IsSuspect && !(end == WorkerExit.Killed && ++call.Kills < MaxKills)))
@@ -407,7 +407,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         if (index == slot.Calls.Count) return null;
         var call = slot.Calls[index];
         slot.Calls.RemoveAt(index);
-        // Its thread has gone on to the next one.
+        // The call's thread has started the next call.
         if (index < limits.Threads && slot.Calls.Count >= limits.Threads) slot.Calls[limits.Threads - 1].Begin(time);
         return call;
     }
@@ -421,7 +421,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             empty.IsAlone = true;
         }
 
-        // One process runs dry for those that are to be alone.
+        // One process receives no new calls, so that it becomes free for the suspects, which must run alone.
         var kept = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone) ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
         foreach (var slot in slots) slot.Most = IsOpen(slot) && slot != kept && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
         while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
@@ -445,7 +445,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         if (Backlog == 0) behindSince = null;
         else Grow();
         if (Backlog == 0 && isRetired) slots.ForEach(Leave);
-        // A module that is not called wakes nobody.
+        // The timer stays off for an idle module.
         if (Backlog > 0 || slots.Exists(NeedsTimer)) StartTimer();
     }
 
@@ -462,7 +462,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     private IEnumerable<WorkerCall> RunningIn(Slot slot) => slot.Calls.Take(limits.Threads);
 
-    // How many calls may wait in the process's pipe.
+    // Returns how many calls may wait in the process's pipe.
     private int Ahead(Slot slot) =>
         groups is not null || slot.IsRecalled || averageMs > AheadMs || (slot.Calls.Count > 0 && slot.Calls[0].Elapsed(time) > SlowAfter)
             ? 0 : (int)Math.Min(MaxAhead, AheadMs * limits.Threads / Math.Max(averageMs, 0.001));
@@ -476,7 +476,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         else slot.Worker.Call(call.Number, call.Call.Input, call.Trace()?.Id);
     }
 
-    // Another process, where there may be one and those that are there do not keep up.
+    // Starts another process if the limit allows it and the existing processes cannot keep up.
     private void Grow()
     {
         var staying = 0;
@@ -490,7 +490,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         if (failure is { } reason && Since(pausedAt) < Pause)
         {
             if (slots.Count > 0) return;
-            // Who waits is better served by a reason than by silence.
+            // Fail the queued calls with the reason instead of letting them wait.
             foreach (var call in suspects.Concat(waiting)) Fail(call, reason);
             suspects.Clear();
             waiting.Clear();
@@ -574,7 +574,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             if (held <= most) continue;
             if (slot.LeavesSince is null) log.TooLarge(slot.Worker.ProcessId, held, most);
             Leave(slot);
-            // It need not wait for calls that only make it worse.
+            // Far above the limit, kill the process without waiting for its calls, which would only use more memory.
             if (held <= 2 * most) continue;
             slot.IsTooLarge = true;
             slot.Worker.Kill();
@@ -598,13 +598,15 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     private sealed class WorkerCall(ModuleCall order, Action<ModuleCall, CallReport> answer, CallGroup? group = null) : ScheduledCall(order, answer, group)
     {
-        /// <summary>Its number in the pipe; another one each time that it is sent.</summary>
+        /// <summary>The call's number in the pipe protocol. It changes each time the call is sent.</summary>
         public uint Number { get; set; }
 
-        /// <summary>A process died while it ran: it is repeated in one that runs nothing else. Only then a death is its own.</summary>
+        /// <summary>
+        /// True if a process died while the call was running. The call is retried alone in a process, and only a crash there is attributed to it.
+        /// </summary>
         public bool IsSuspect { get; set; }
 
-        /// <summary>How often its process was killed from outside while it ran alone.</summary>
+        /// <summary>How often the call's process was killed externally while the call ran alone.</summary>
         public int Kills { get; set; }
     }
 
@@ -622,25 +624,25 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         /// <summary>The version that the process has loaded, or null while it is loading.</summary>
         public string? Version { get; set; }
 
-        /// <summary>Why it does not get ready.</summary>
+        /// <summary>The reason why the process failed to become ready.</summary>
         public string? Reason { get; set; }
 
-        /// <summary>It runs a suspect, and gets nothing beside it.</summary>
+        /// <summary>True if the process runs a suspect and receives no other calls.</summary>
         public bool IsAlone { get; set; }
 
-        /// <summary>It is ended for a call that did not end when its time was up.</summary>
+        /// <summary>True if the process is being killed because a call did not stop after its timeout.</summary>
         public bool IsHung { get; set; }
 
-        /// <summary>It is ended for what it holds in memory.</summary>
+        /// <summary>True if the process is being killed because of its memory usage.</summary>
         public bool IsTooLarge { get; set; }
 
-        /// <summary>Asked for what it has not begun.</summary>
+        /// <summary>True if the process was asked to return the calls that it has not started.</summary>
         public bool IsRecalled { get; set; }
 
-        /// <summary>Since when it gets no more calls; it ends when it has none.</summary>
+        /// <summary>The time since which the process receives no new calls. It exits when its calls have completed.</summary>
         public long? LeavesSince { get; set; }
 
-        /// <summary>Since when it is to end.</summary>
+        /// <summary>The time at which the process was asked to exit.</summary>
         public long? EndsSince { get; set; }
     }
 }

@@ -20,7 +20,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     private int lines;
     private readonly Dictionary<string, (long At, string Text)> notes = new(StringComparer.Ordinal);
 
-    /// <summary>What its processes did in the last minutes that a person may want to know: of each kind the newest.</summary>
+    /// <summary>The latest noteworthy worker event of each kind from the last few minutes.</summary>
     public IReadOnlyList<string> Notes
     {
         get
@@ -48,7 +48,7 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     public void CannotGrow(string reason) =>
         Note("grow", true, $"Module {module} cannot start another worker process, and continues with its running processes. Cause: {reason}");
 
-    /// <summary>One line for whoever asked; the traceback goes to the log, each once in a while.</summary>
+    /// <summary>Returns the first line of an error for the caller. The traceback is logged once per rate-limit period.</summary>
     public string Raised(byte[] payload)
     {
         var text = Encoding.UTF8.GetString(payload);
@@ -93,7 +93,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         Note("prints", null, $"Module {module} prints output. Read it with \"analytics log tail\" (event ModuleOutput).");
     }
 
-    /// <param name="isWarning">Each time; false: the first time in a while; null: never, the log has it.</param>
+    /// <param name="isWarning">True warns every time, false warns only if there is no recent note of this kind, and null never warns because the log has
+    /// the information.</param>
     private void Note(string kind, bool? isWarning, string text)
     {
         bool isFirst;

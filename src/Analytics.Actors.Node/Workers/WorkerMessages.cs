@@ -49,10 +49,10 @@ internal static class WorkerMessages
     private const int ReplyHeaderBytes = 13;
     private const byte HasState = 0x80;
 
-    // No result may be larger than a record, whose limit is a setting; this one only tells a broken stream from a long one.
+    // The configurable record size limit restricts results. This limit only distinguishes a corrupt stream from a long message.
     private const int PayloadMax = 1_100_000_000;
 
-    /// <summary>Writes a message behind what the buffer holds.</summary>
+    /// <summary>Appends a message to the buffer.</summary>
     /// <param name="arrays">Set if the module receives NumPy arrays.</param>
     public static void Write(ArrayBufferWriter<byte> buffer, in WorkerTask task, ArrayFields? arrays = null)
     {
@@ -71,7 +71,7 @@ internal static class WorkerMessages
         if (task.TraceParent is { } trace) Encoding.ASCII.GetBytes(trace, buffer);
         if (task.Input is { } input) Write(input, arrays, buffer);
         if (task.Inputs is { } inputs) GroupInputs.Write(inputs, arrays, buffer);
-        // How long it is only shows when it is written.
+        // The payload length is known only after the payload has been written.
         var header = MemoryMarshal.AsMemory(buffer.WrittenMemory).Span[begin..];
         header[0] = (byte)((byte)task.Kind | (state.IsEmpty ? 0 : HasState));
         BinaryPrimitives.WriteUInt32LittleEndian(header[1..], task.Number);
@@ -128,7 +128,7 @@ internal static class WorkerMessages
             else
             {
                 buffer.AsSpan(begin, rest).CopyTo(buffer);
-                // One large result must not hold its room for ever.
+                // One large result must not keep its buffer allocated forever.
                 if (buffer.Length > 1_048_576 && rest < 65_536) Array.Resize(ref buffer, 65_536);
             }
 

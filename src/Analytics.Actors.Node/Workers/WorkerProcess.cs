@@ -18,14 +18,14 @@ internal sealed partial class WorkerProcess : IWorker
     private const int KillSignal = 9;
     private const int SignalBase = 128;
 
-    // More than this goes out in more than one piece: inputs of many megabytes need not all stand in memory again.
+    // The buffer is flushed at this size, so that many megabytes of inputs are not all copied in memory at once.
     private const int PieceBytes = 1_048_576;
 
     private static readonly TimeSpan EndsAfterExit = TimeSpan.FromSeconds(1);
 
     private static readonly MachineMemory Memory = new();
 
-    // Of all modules of this program.
+    // The number of worker processes of all modules in this program.
     private static int running;
 
     private readonly ProcessStartInfo start;
@@ -40,7 +40,7 @@ internal sealed partial class WorkerProcess : IWorker
     private bool isKilled;
     private int hasEnded;
 
-    /// <param name="definition">What the worker is to run, as its first message.</param>
+    /// <param name="definition">The definition of the module to run, which is sent as the first message.</param>
     /// <param name="arrays">Set if the module receives NumPy arrays.</param>
     public WorkerProcess(ProcessStartInfo start, byte[] definition, IWorkerListener listener, ArrayFields? arrays = null)
     {
@@ -49,7 +49,7 @@ internal sealed partial class WorkerProcess : IWorker
         new Thread(Run, StackBytes) { IsBackground = true, Name = "worker-answers" }.Start();
     }
 
-    /// <summary>What one of the processes that run may hold; null: anything, while there is memory.</summary>
+    /// <summary>The memory limit per running worker process, or null if memory is not short.</summary>
     public static long? MemoryShare => Memory.ShareOf(Volatile.Read(ref running));
 
     public int ProcessId { get; private set; }
@@ -102,7 +102,7 @@ internal sealed partial class WorkerProcess : IWorker
             }
             catch (Exception gone) when (gone is InvalidOperationException or Win32Exception)
             {
-                // It ended by itself just now.
+                // The process has just exited by itself.
             }
         }
     }
@@ -133,24 +133,24 @@ internal sealed partial class WorkerProcess : IWorker
             }
 
             begun.EnableRaisingEvents = true;
-            // A child of the worker may hold its pipe open.
+            // A child of the worker may keep its pipe open.
             begun.Exited += (_, _) => _ = Task.Delay(EndsAfterExit).ContinueWith(_ => Finish(Describe(begun)), TaskScheduler.Default);
             new Thread(() => Write(begun.StandardInput.BaseStream), StackBytes) { IsBackground = true, Name = "worker-calls" }.Start();
             var errors = new Thread(() => ReadLines(begun.StandardError), StackBytes) { IsBackground = true, Name = "worker-output" };
             errors.Start();
             WorkerMessages.Read(begun.StandardOutput.BaseStream, messages =>
             {
-                // Being woken for each answer would cost more than a short call.
+                // Waking up for each outcome would cost more than a short call.
                 if (listener.OnMessages(this, messages) is { Ticks: > 0 } busy) _ = Rest((uint)busy.TotalMicroseconds);
             });
             begun.WaitForExit();
-            // The reason of a death is often the last that is written.
+            // The last output often explains a crash.
             errors.Join(EndsAfterExit);
             how = Describe(begun);
         }
         catch (Exception failure)
         {
-            // Whatever it was (a result too large for the memory, say): it ends the worker, not the node.
+            // Any failure, such as a result that does not fit in memory, ends the worker and not the node.
             how = process is null ? $"cannot start {start.FileName}: {failure.Message}" : failure.Message;
             Kill();
         }
@@ -164,7 +164,7 @@ internal sealed partial class WorkerProcess : IWorker
     {
         if (Interlocked.Exchange(ref hasEnded, 1) == 1) return;
         End();
-        // The worker leads a process group of its own: what it left behind goes with it.
+        // The worker leads its own process group, so this also kills the child processes that it left behind.
         if (ProcessId > 0)
         {
             _ = Signal(-ProcessId, KillSignal);
@@ -225,7 +225,7 @@ internal sealed partial class WorkerProcess : IWorker
         }
         catch (Exception)
         {
-            // The process has ended, and whoever reads from it tells so; or an input cannot be written, and it must end.
+            // Either the process has exited, which the reading thread reports, or an input cannot be written and the process must be killed.
             Kill();
         }
     }
@@ -240,7 +240,7 @@ internal sealed partial class WorkerProcess : IWorker
                 foreach (var character in buffer.AsSpan(0, read))
                 {
                     if (character != '\n') line.Append(character);
-                    // Whoever never ends a line has it ended.
+                    // An overlong line is split.
                     if (character == '\n' || line.Length == LineLengthMax) Take(line);
                 }
             }
@@ -270,7 +270,7 @@ internal sealed partial class WorkerProcess : IWorker
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     private static partial int Signal(int process, int signal);
 
-    // Thread.Sleep knows whole milliseconds only.
+    // Thread.Sleep supports only whole milliseconds.
     [LibraryImport("libc", EntryPoint = "usleep")]
     private static partial int Rest(uint microseconds);
 }

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Storage.ChangeLog;
 /// </summary>
 internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
 {
-    // A busy shard has large checkpoints, mostly of pending calls that the next checkpoints delete. Its log must have room for several of them.
+    // A busy shard has large checkpoints, mostly of pending calls that the next checkpoints delete. Its log must have space for several of them.
     private const int ChangedPerCheckpoint = 4;
 
     private readonly ConcurrentDictionary<ShardId, OwnedChangeLog> logs = [];
@@ -123,7 +123,7 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     }
 }
 
-/// <summary>Says how a commit writes one checkpoint.</summary>
+/// <summary>Describes how a commit writes one checkpoint.</summary>
 /// <param name="Log">The claimed log of the shard, or null if only the database knows the log's content.</param>
 /// <param name="IsAppended">True to append the checkpoint to the log. False to compact the log and write the checkpoint to the tables.</param>
 internal readonly record struct PlannedWrite(ShardCheckpoint Checkpoint, OwnedChangeLog? Log, bool IsAppended);

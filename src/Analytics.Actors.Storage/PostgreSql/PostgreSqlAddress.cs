@@ -10,7 +10,7 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal sealed partial class PostgreSqlAddress
 {
-    // libpq's names for what Npgsql calls otherwise. Any other option has Npgsql's name, with or without underscores.
+    // The libpq option names that differ from Npgsql's. Any other option uses Npgsql's name, with or without underscores.
     private static readonly Dictionary<string, string> LibpqNames = new(StringComparer.OrdinalIgnoreCase)
     {
         ["connect_timeout"] = "Timeout",
@@ -22,7 +22,7 @@ internal sealed partial class PostgreSqlAddress
         ["hostaddr"] = "Host",
     };
 
-    // What libpq reads from its environment, where it is the same as Npgsql's option.
+    // The environment variables of libpq that have an equivalent Npgsql option.
     private static readonly (string Option, string Variable)[] LibpqVariables =
     [
         ("Database", "PGDATABASE"), ("Username", "PGUSER"), ("Password", "PGPASSWORD"), ("Passfile", "PGPASSFILE"), ("Timeout", "PGCONNECT_TIMEOUT"),
@@ -36,15 +36,15 @@ internal sealed partial class PostgreSqlAddress
 
     internal NpgsqlConnectionStringBuilder Settings { get; }
 
-    /// <summary>By name or number; none where it is reached through a socket of this machine.</summary>
+    /// <summary>The host names or addresses, excluding Unix domain sockets.</summary>
     public IReadOnlyList<string> Hosts => [.. Servers.Select(server => server.Host).Where(host => !host.StartsWith('/'))];
 
     private IEnumerable<(string Host, string Port)> Servers => Settings.Host!.Split(',').Select(server => HostAndPort().Match(server) is { Success: true } both
         ? (both.Groups[1].Value, both.Groups[2].Value)
         : (server, Settings.Port.ToString(CultureInfo.InvariantCulture)));
 
-    /// <summary>Reads an address.</summary>
-    /// <exception cref="FormatException">It is wrong; the message says what, and shows nothing that could be a secret.</exception>
+    /// <summary>Parses an address.</summary>
+    /// <exception cref="FormatException">The address is invalid. The message explains why and contains nothing that could be a secret.</exception>
     public static PostgreSqlAddress Parse(string text)
     {
         var settings = text.Contains("://", StringComparison.Ordinal) ? FromUrl(text) : FromConnectionString(text);
@@ -52,13 +52,13 @@ internal sealed partial class PostgreSqlAddress
         return new PostgreSqlAddress(settings);
     }
 
-    /// <summary>Database and hosts, as messages name them. Without a name it is the one that is called like the user.</summary>
+    /// <summary>Describes the database and its hosts for messages. The database name defaults to the user name.</summary>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"the PostgreSQL database '{Settings.Database ?? Settings.Username}' "
             + $"on {Settings.Host}{(Settings.Host!.Contains(':') || Settings.Host.Contains(',') ? "" : $":{Settings.Port}")}");
 
-    /// <summary>The same for PostgreSQL's own programs: what they read from their environment, where no list of processes shows a password.</summary>
+    /// <summary>Returns the address as environment variables for PostgreSQL's own programs, so that no password appears in the process list.</summary>
     public IEnumerable<KeyValuePair<string, string>> Variables()
     {
         foreach (var (option, variable) in LibpqVariables)
@@ -72,17 +72,17 @@ internal sealed partial class PostgreSqlAddress
         if (!Settings.ShouldSerialize("SSL Mode")) yield break;
         yield return new("PGSSLMODE",
             Settings.SslMode switch { SslMode.VerifyCA => "verify-ca", SslMode.VerifyFull => "verify-full", var mode => $"{mode}".ToLowerInvariant() });
-        // Without a file of its own Npgsql trusts whom the system trusts, and libpq nobody.
+        // Without a root certificate file, Npgsql uses the system's trust store, but libpq trusts no certificate.
         if (Settings.SslMode is SslMode.VerifyCA or SslMode.VerifyFull && !Settings.ShouldSerialize("Root Certificate") && !HasRootCertificate()
             && SystemCertificates.FirstOrDefault(File.Exists) is { } trusted)
             yield return new("PGSSLROOTCERT", trusted);
     }
 
-    // Where both libraries look by themselves.
+    // Checks the default locations of both libraries.
     private static bool HasRootCertificate() => Environment.GetEnvironmentVariable("PGSSLROOTCERT") is { Length: > 0 }
         || File.Exists(Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".postgresql", "root.crt"));
 
-    // An IPv6 address has colons of its own, and brackets where a port follows.
+    // An IPv6 address contains colons, and is in brackets if a port follows.
     [GeneratedRegex(@"^([^:]+|\[.*\]):(\d+)$")]
     private static partial Regex HostAndPort();
 
@@ -115,7 +115,7 @@ internal sealed partial class PostgreSqlAddress
         if (!settings.ContainsKey(key)) throw new FormatException("the URL has an option that is unknown to both libpq and Npgsql");
         try
         {
-            // libpq writes verify-full and read-write where Npgsql's own values have no hyphen or have one.
+            // libpq writes verify-full and read-write. Npgsql's SSL modes have no hyphen, but its other values keep theirs.
             settings[key] = key.Equals("sslmode", StringComparison.OrdinalIgnoreCase) ? value.Replace("-", "", StringComparison.Ordinal) : value;
         }
         catch (Exception wrong) when (wrong is ArgumentException or FormatException or InvalidCastException or OverflowException)
@@ -132,7 +132,7 @@ internal sealed partial class PostgreSqlAddress
         }
         catch (Exception wrong) when (wrong is ArgumentException or FormatException or InvalidCastException or OverflowException or KeyNotFoundException)
         {
-            // The library's message may repeat what it could not read.
+            // The library's message may quote the text that it could not parse, which may contain a secret.
             throw new FormatException("the value is not a valid Npgsql connection string (Host=...;Port=...;Database=...;Username=...;Password=...)");
         }
     }

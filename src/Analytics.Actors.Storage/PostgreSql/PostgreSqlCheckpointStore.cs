@@ -57,7 +57,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
             await session.RequireUnusedAsync(mayForce: false).ConfigureAwait(false);
             return await BackupInfoAsync(connection, session).ConfigureAwait(false);
         }, cancellation).ConfigureAwait(false);
-        // An empty name is the one of the environment.
+        // An empty database name selects the database from the environment.
         string[] arguments = ["--clean", "--if-exists", "--no-owner", "--single-transaction", "--dbname="];
         if (schema is not null) arguments = [.. arguments, $"--schema={schema}"];
         await PostgreSqlPrograms.RunAsync("pg_restore", arguments, address, server, from, Stream.Null, cancellation).ConfigureAwait(false);
@@ -93,7 +93,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         }
     }
 
-    /// <summary>A connection as the store uses it, for tests that look at its settings.</summary>
+    /// <summary>Runs work on a connection that is configured like the store's own, for tests that inspect its settings.</summary>
     internal Task<T> WithSession<T>(Func<PostgreSqlSession, ValueTask<T>> work) => Use(others, (_, session) => work(session).AsTask(), CancellationToken.None);
 
     protected override Task<T> ReadAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, bool isSnapshot = false) => Use(
@@ -114,7 +114,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         catch (StoreUnavailableException failure)
             when (turn == WriteKind.Takeover && failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable })
         {
-            // It is tried again.
+            // The caller retries the takeover.
             await Use(others, (_, session) => session.EndFrozenAsync(options.LockTimeout), cancellation).ConfigureAwait(false);
             throw;
         }

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal sealed class PostgreSqlPool : IAsyncDisposable
 {
-    /// <summary>What nodes call themselves in <c>pg_stat_activity</c>, where the address does not say otherwise.</summary>
+    /// <summary>The name of nodes in <c>pg_stat_activity</c>, unless the address specifies another one.</summary>
     public const string ApplicationName = "analytics";
 
     // Applies if the address disables the timeout. A node that waited forever would never write again.
@@ -27,27 +27,27 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
         {
             Pooling = true,
             MinPoolSize = 0,
-            // One more than the store's own: the node's row is written whatever the others wait for.
+            // One extra connection, so that the node's row can be written even if all other connections are blocked.
             MaxPoolSize = options.Connections + 1,
             CommandTimeout = (int)Math.Ceiling(options.CommandTimeout.TotalSeconds),
-            // A connection whose time is up is given up at once: to ask a frozen server for a cancellation is to wait again.
+            // Close a timed-out connection immediately. Asking a frozen server to cancel would mean waiting again.
             CancellationTimeout = -1,
-            // What a session is set to below must outlive its use, and no use leaves anything else behind.
+            // The session settings below must survive reuse, and no operation leaves any other session state behind.
             NoResetOnClose = true,
-            // Names the key of a row that was given twice.
+            // The error detail names a duplicate key.
             IncludeErrorDetail = true,
-            // Times that a route or a firewall lost show as a failure.
+            // Keepalives turn a connection that a router or firewall has dropped into a failure.
             KeepAlive = 30,
         };
         if (!address.Settings.ShouldSerialize("Timeout")) settings.Timeout = 5;
         else if (settings.Timeout == 0) settings.Timeout = OpenSecondsMax;
-        // The library heeds its own limit in every step but the TLS handshake.
+        // The library applies its own timeout to every step except the TLS handshake.
         openingLimit = TimeSpan.FromSeconds(settings.Timeout + 1);
-        // Looked at below.
+        // The connection initializer below checks for a standby instead.
         settings.Remove("Target Session Attributes");
         settings.ApplicationName ??= ApplicationName;
         var limit = ((long)options.LockTimeout.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-        // A commit that the server did not wait for could be lost after it was acknowledged.
+        // An asynchronous commit could be lost after it was acknowledged.
         var setup = $"""
             SET lock_timeout = {limit};
             SET idle_in_transaction_session_timeout = {limit};
@@ -77,8 +77,8 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
     /// <summary>True if a host that has been used is a pooler that shares server sessions between clients.</summary>
     public bool SharesSessions => poolers.Exists(pooler => pooler.SharesSessions);
 
-    /// <summary>A connection that is ready for use, from the pool or a new one.</summary>
-    /// <exception cref="NpgsqlException">No host can be used now; others of the library's and the network's exceptions say the same.</exception>
+    /// <summary>Returns a pooled or new connection that is ready for use.</summary>
+    /// <exception cref="NpgsqlException">No host is available. Other library and network exceptions have the same meaning.</exception>
     public async Task<NpgsqlConnection> OpenAsync(CancellationToken cancellation)
     {
         if (hosts.Count == 1) return await OpenAsync(hosts[0], cancellation).ConfigureAwait(false);

@@ -11,11 +11,11 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal static partial class PostgreSqlPrograms
 {
-    /// <summary>Where Debian keeps them, a folder for each version.</summary>
+    /// <summary>The folder in which Debian installs the programs, with one subfolder per version.</summary>
     private const string Versions = "/usr/lib/postgresql";
 
-    /// <param name="server">The server's version.</param>
-    /// <exception cref="StoreRefusedException">There is none for this server, or it failed; the message has what it said.</exception>
+    /// <param name="server">The server's major version.</param>
+    /// <exception cref="StoreRefusedException">No program matches the server, or the program failed. The message includes its error output.</exception>
     public static async Task RunAsync(
         string name, IReadOnlyList<string> arguments, PostgreSqlAddress address, int server, Stream input, Stream output, CancellationToken cancellation)
     {
@@ -35,7 +35,7 @@ internal static partial class PostgreSqlPrograms
             }
             catch (IOException)
             {
-                // It has ended, or what is missing fails it; it says why.
+                // The program has exited, or will fail because of the missing input. Its error output explains why.
             }
 
             process.StandardInput.Close();

@@ -14,19 +14,19 @@ namespace Analytics.Actors.Storage.PostgreSql;
 /// </summary>
 internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, string place) : StoreSession
 {
-    /// <summary>What one statement carries at most, about; the server takes a message of 1 GB as a whole into memory.</summary>
+    /// <summary>The approximate maximum size of one statement. The server reads a whole message into memory, up to 1 GB.</summary>
     private const int StatementBytesMax = 16 * 1024 * 1024;
 
     /// <summary>
-    /// "analytic" in ASCII. Whoever changes the schema or what is pinned holds this lock until its transaction ends; it
-    /// belongs to the database, so two schemas in one database wait for each other, which does no harm.
+    /// The advisory lock key, which is "analytic" in ASCII. A transaction that changes the schema or the pinned settings holds this lock until it ends. The
+    /// lock is database-wide, so two schemas in one database wait for each other, which is harmless.
     /// </summary>
     private const long SchemaLock = 0x616e616c79746963;
 
     /// <summary>The number of checks for connected nodes, 100 ms apart, before an operator command is rejected.</summary>
     private const int PollsMax = 20;
 
-    /// <summary>A half of a surrogate pair is refused: replaced by U+FFFD, two keys could become one.</summary>
+    /// <summary>Rejects unpaired surrogates. Replacing them with U+FFFD could make two keys equal.</summary>
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private static readonly ConcurrentDictionary<(string Sql, int Values), string> ForAllRows = [];
@@ -39,7 +39,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     public override string Kind => "postgresql";
     public override string Location => place;
 
-    // Not the time of the transaction's beginning, which may have waited for a lock since.
+    // Uses the current time and not the transaction's start time, because the transaction may have waited for a lock.
     public override string NowMs => "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
     public override string VersionTableQuery => "SELECT 1 WHERE to_regclass('schema_version') IS NOT NULL";
 
@@ -63,7 +63,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         return last.Values;
     }
 
-    // LOCK TABLE has no rows to tell.
+    // LOCK TABLE returns no rows.
     public override void Lock(string sql, params ReadOnlySpan<SqlValue> values) =>
         Add(new Statement(sql, sql.StartsWith("SELECT", StringComparison.Ordinal) ? _ => { } : null), values);
 
@@ -89,7 +89,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
             foreach (var answer in answers)
             {
                 while (await reader.ReadAsync(CancellationToken.None).ConfigureAwait(false)) answer(row);
-                // Statements without rows are passed over.
+                // NextResultAsync skips statements that return no rows.
                 await reader.NextResultAsync(CancellationToken.None).ConfigureAwait(false);
             }
         }
@@ -120,7 +120,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     public override async ValueTask RequireUnusedAsync(bool mayForce)
     {
         RequireOwnSession();
-        // What a node leaves is to be seen until the server has ended its sessions.
+        // The sessions of a stopped node remain visible until the server has ended them.
         for (var look = 1; await IsInUseAsync().ConfigureAwait(false); look++)
         {
             if (look == PollsMax) throw StoreChecks.NodesConnected(place, mayForce);
@@ -130,7 +130,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     public override ValueTask ApplyAsync(Migration step) => RunAsync(step.PostgreSql);
 
-    /// <summary>Runs a text of several statements, which a batch does not take as one.</summary>
+    /// <summary>Runs a script of several statements, which a batch does not accept as one command.</summary>
     public async ValueTask RunAsync(string sql)
     {
         await SendAsync().ConfigureAwait(false);
@@ -140,8 +140,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     }
 
     /// <summary>
-    /// Ends our sessions whose client has stopped in the middle of what it was sending, and which keep rows locked for everybody else. The server
-    /// ends by itself those that say nothing between two requests, and waits for ever within one.
+    /// Terminates this user's sessions whose client has stalled in the middle of a request, because they keep rows locked. The server ends sessions that
+    /// are idle between two requests by itself, but waits indefinitely within a request.
     /// </summary>
     public async Task<int> EndFrozenAsync(TimeSpan silent) => (await ReadAsync(
         """
@@ -152,8 +152,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         row => row.Boolean(0), silent.TotalSeconds).ConfigureAwait(false)).Count;
 
     /// <summary>
-    /// Does the work in one transaction. <paramref name="commits"/> may decide that the result is not worth a commit.
-    /// Whatever fails before COMMIT is sent leaves nothing behind: the server ends a transaction whose client is gone.
+    /// Runs the work in one transaction. <paramref name="commits"/> may decide to roll it back instead of committing. A failure before COMMIT is sent
+    /// leaves no changes, because the server rolls back a transaction whose client is gone.
     /// </summary>
     /// <exception cref="CommitOutcomeUnknownException">COMMIT failed and nothing proves that it was rolled back.</exception>
     public async Task<T> WriteAsync<T>(
@@ -167,15 +167,15 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         return result;
     }
 
-    /// <summary>The library's own messages often say only that reading failed; the reason is inside.</summary>
+    /// <summary>Returns the message with its inner cause, because the library's own message often states only that a read failed.</summary>
     public static string Explain(Exception failure) =>
         failure is NpgsqlException and not PostgresException && failure.InnerException is { } inner ? $"{failure.Message}: {inner.Message}" : failure.Message;
 
     /// <summary>
-    /// Only an answer of the classes 40 (transaction rollback, but for 40003, which says that it is not known) and 23 (a
-    /// constraint) proves that nothing was committed. Any other failure may come after the commit record was written:
-    /// a connection that broke or fell silent, a server that shuts down (57P01) or is told to cancel (57014) while it waits
-    /// for its standbys. In that wait the server even answers "committed", with a warning that the standbys may lack it.
+    /// Commits the transaction. Only an error of class 40 (transaction rollback, except 40003, which means an unknown outcome) or class 23 (constraint
+    /// violation) proves that nothing was committed. Any other failure may occur after the commit record was written: the connection may break or time out,
+    /// or the server may shut down (57P01) or be asked to cancel (57014) while it waits for its standbys. During that wait, the server may even report
+    /// success, with a warning that the standbys may lack the commit.
     /// </summary>
     private async Task CommitAsync(NpgsqlTransaction transaction)
     {
@@ -203,7 +203,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
             throw new CommitOutcomeUnknownException($"COMMIT returned a warning in {place}, so the transaction may not be durable: {warning}");
     }
 
-    // Nodes are known by the name under which they connect, which is this session's too.
+    // Nodes are identified by their application name, which this session also uses.
     private async Task<bool> IsInUseAsync() => (await ReadAsync(
         """
         SELECT 1 FROM pg_stat_activity
@@ -247,7 +247,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         _ => new List<byte[]?>(),
     };
 
-    /// <summary>The statement for one row made one for many: their values are the columns of a table that stands before WHERE.</summary>
+    /// <summary>Rewrites a single-row statement for many rows. The parameter values become the columns of a table that is inserted before WHERE.</summary>
     private static string ForAll(string sql, int values)
     {
         sql = OneRow().Replace(sql, "SELECT $1 WHERE true $2");
@@ -266,7 +266,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     [GeneratedRegex(@"\$(\d+)")]
     private static partial Regex Parameter();
 
-    // Key (shard, topic, partition, sequence)=(1, T, 7, 3) already exists.
+    // Matches the error detail "Key (shard, topic, partition, sequence)=(1, T, 7, 3) already exists."
     [GeneratedRegex(@"=(\(.*\)) ")]
     private static partial Regex Repeated();
 

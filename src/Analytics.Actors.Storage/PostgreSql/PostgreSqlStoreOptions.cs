@@ -6,15 +6,14 @@ namespace Analytics.Actors.Storage.PostgreSql;
 internal sealed record PostgreSqlStoreOptions
 {
     /// <summary>
-    /// How long one statement may go without an answer, COMMIT included: a database that froze, or a network that swallows
-    /// everything, holds nobody up for longer. Whole seconds; longer than <see cref="LockTimeout"/>.
+    /// The timeout for the response to one statement, including COMMIT. It bounds the wait for a frozen database or a network that drops all packets. It is
+    /// in whole seconds and must be longer than <see cref="LockTimeout"/>.
     /// </summary>
     public TimeSpan CommandTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// How long a statement waits for a row that another node's transaction holds, and how long a transaction of ours may
-    /// stand still before the server ends it: a node that froze in the middle of a commit holds up the one that takes its
-    /// shard over for so long at most.
+    /// How long a statement waits for a row that another node's transaction has locked, and how long a transaction may be idle before the server ends it. A
+    /// node that freezes during a commit delays the takeover of its shard by at most this time.
     /// </summary>
     public TimeSpan LockTimeout { get; init; } = TimeSpan.FromSeconds(5);
 

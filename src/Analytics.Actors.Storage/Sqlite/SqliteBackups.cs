@@ -7,7 +7,7 @@ namespace Analytics.Actors.Storage.Sqlite;
 /// <summary>Backs up and restores a SQLite store. A backup is itself a SQLite file.</summary>
 internal static class SqliteBackups
 {
-    /// <summary>Makes a file with one consistent moment of the store, which may be in use.</summary>
+    /// <summary>Writes a consistent snapshot of the store to a file. The store may be in use.</summary>
     public static async Task<bool> BackUpAsync(string path, string copy, SqliteStoreOptions options)
     {
         using var session = SqliteSession.Open(path, options, readOnly: false, creates: false);
@@ -22,7 +22,7 @@ internal static class SqliteBackups
     {
         if (!await IsSoundAsync(copy, async session => await Schema.ReadVersionAsync(session).ConfigureAwait(false) > 0).ConfigureAwait(false))
             throw new StoreRefusedException($"The file is not a backup of a SQLite store. {path} was not changed.");
-        // Whoever is alone with a file folds its log into it when he leaves. One that is broken may have to give way to its backup.
+        // An exclusive connection checkpoints the WAL into the file when it closes. A corrupt file is tolerated, because the backup may have to replace it.
         if (File.Exists(path)) await IsSoundAsync(path, session => session.WriteAsync(_ => ValueTask.FromResult(true)), alone: true).ConfigureAwait(false);
         // The temporary file is in the journal's folder, because only a move within a file system is atomic.
         var journal = $"{options.JournalPath ?? path}.{Path.GetRandomFileName()}";

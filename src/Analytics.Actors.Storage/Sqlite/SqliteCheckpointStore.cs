@@ -19,12 +19,12 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
     private readonly SemaphoreSlim reading;
     private readonly ConcurrentBag<SqliteSession> idleReaders = [];
 
-    // Open from the first opening to the end, for one thing: to know whether the file at the path is still the same one. A
-    // write to a file that is no longer there would be acknowledged and lost.
+    // Stays open for the store's lifetime, only to detect whether the file at the path is still the same file. A write to a removed file would be
+    // acknowledged and lost.
     private SqliteSession? anchor;
     private bool disposed;
 
-    /// <param name="path">The database file; it and its directory are made at the first opening.</param>
+    /// <param name="path">The database file. The file and its directory are created when the store is first opened.</param>
     public SqliteCheckpointStore(string path, SqliteStoreOptions? options = null)
     {
         this.path = Path.GetFullPath(path);
@@ -109,7 +109,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
             for (var i = 0; i < options.ReadConnections; i++) await reading.WaitAsync().ConfigureAwait(false);
             while (idleReaders.TryTake(out var reader)) reader.Dispose();
             reading.Release(options.ReadConnections);
-            // The writers go last: the last connection to leave folds the log into the file, which a reader may not.
+            // Close the writers last. The last connection to close checkpoints the WAL into the file, which a read-only connection cannot do.
             anchor?.Dispose();
             anchor = null;
             registering.Close();
@@ -122,7 +122,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         }
     }
 
-    /// <summary>The settings and hooks of the writing connection, for tests that make it fail.</summary>
+    /// <summary>Gives access to the settings and hooks of the write connection, for tests that inject failures.</summary>
     internal Task<T> WithWriter<T>(Func<SqliteSession, T> work) =>
         WriteAsync(committing, session => ValueTask.FromResult(work(session)), CancellationToken.None);
 
@@ -170,7 +170,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
 
     protected override async Task<T> ReadAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, bool isSnapshot = false)
     {
-        // Only an operator asks before the store is open.
+        // Only operator commands read before the store is open.
         if (anchor is null) RequireFile();
         await reading.WaitAsync(cancellation).ConfigureAwait(false);
         try
@@ -216,14 +216,14 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         {
             throw new StoreUnavailableException($"Cannot create the directory for {path}: {failure.Message}", failure);
         }
-        // A file that disappears later is not made anew: it would be an empty one.
+        // A file that disappears later is not re-created, because it would be empty.
         return SqliteSession.Open(path, options, readOnly: false, creates: anchor is null);
     }
 
     private SqliteSession OpenAnchor()
     {
         var session = OpenWriter();
-        // Only a connection that has looked into the file has a share in its log, which then outlives the others.
+        // A connection attaches to the WAL only after it has read the file. The WAL then outlives the other connections.
         session.Query("SELECT id FROM store", row => row.Integer(0));
         return session;
     }

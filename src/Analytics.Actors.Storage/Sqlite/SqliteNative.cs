@@ -11,7 +11,7 @@ internal static partial class SqliteNative
 {
     private const string Library = "e_sqlite3";
 
-    /// <summary>Asks whether the file that a connection opened is no longer at its path: SQLITE_FCNTL_HAS_MOVED.</summary>
+    /// <summary>SQLITE_FCNTL_HAS_MOVED, which checks whether the file that a connection opened is no longer at its path.</summary>
     private const int HasMovedCode = 20;
 
     private static readonly Lazy<string> Loaded = new(() =>
@@ -24,8 +24,8 @@ internal static partial class SqliteNative
     public static string EnsureLoaded() => Loaded.Value;
 
     /// <summary>
-    /// The file that this connection opened was moved, deleted or replaced by another. False where the library cannot tell
-    /// (other systems than Linux).
+    /// Returns true if the file that this connection opened was moved, deleted or replaced. Returns false if the library cannot detect this, as on systems
+    /// other than Linux.
     /// </summary>
     public static bool HasMoved(sqlite3 database)
     {

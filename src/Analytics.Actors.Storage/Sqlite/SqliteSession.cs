@@ -22,15 +22,15 @@ internal sealed class SqliteSession : StoreSession, IDisposable
 
     internal sqlite3 Database => connection.Handle!;
 
-    /// <param name="alone">Nobody else may have the file open, nor open it: else "busy" at the first access.</param>
-    /// <param name="creates">Makes the file where there is none; its directory must exist.</param>
+    /// <param name="alone">True to lock the file exclusively. The first access fails with "busy" if another connection has the file open.</param>
+    /// <param name="creates">True to create the file if it is missing. Its directory must exist.</param>
     public static SqliteSession Open(string path, SqliteStoreOptions options, bool readOnly, bool alone = false, bool creates = true)
     {
         SqliteNative.EnsureLoaded();
         var text = new SqliteConnectionStringBuilder
         {
             DataSource = path,
-            // The store keeps its own few connections, and closing one must really let go of the file.
+            // The store manages its few connections itself, and closing one must really release the file.
             Pooling = false,
             Mode = creates ? SqliteOpenMode.ReadWriteCreate : SqliteOpenMode.ReadWrite,
             DefaultTimeout = (int)Math.Ceiling(options.BusyTimeout.TotalSeconds),
@@ -39,15 +39,15 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         try
         {
             session.connection.Open();
-            // First of all: a connection that has looked into the file once shares it for good.
+            // This must come first, because a connection that has accessed the file once shares it permanently.
             if (alone) session.Run("PRAGMA locking_mode = EXCLUSIVE");
             session.Run($"PRAGMA busy_timeout = {(long)options.BusyTimeout.TotalMilliseconds}");
-            // FULL and not NORMAL: in WAL mode NORMAL may lose commits that were acknowledged when the power fails.
+            // In WAL mode, NORMAL may lose acknowledged commits in a power failure.
             session.Run("PRAGMA synchronous = FULL");
-            // Pages. The log is folded into the file inside the commit that finds it longer; folded with each large one, most pages would soon be
-            // written again.
+            // The unit is pages. The commit that finds the WAL longer checkpoints it into the file. With a WAL checkpoint after every large commit, most
+            // pages would soon be written again.
             session.Run("PRAGMA wal_autocheckpoint = 8000");
-            // After a burst the log shrinks again; a checkpoint that finds it longer cuts it.
+            // Shrinks the WAL after a burst. A WAL checkpoint truncates a longer file.
             session.Run("PRAGMA journal_size_limit = 67108864");
             session.Run($"PRAGMA cache_size = -{options.CacheKilobytes}");
             if (readOnly) session.Run("PRAGMA query_only = ON");
@@ -60,7 +60,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         }
     }
 
-    /// <summary>The file was moved, deleted or replaced since this connection opened it.</summary>
+    /// <summary>True if the file was moved, deleted or replaced since this connection opened it.</summary>
     public bool HasMoved => SqliteNative.HasMoved(Database);
 
     public override List<T> Query<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values)
@@ -86,7 +86,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
 
     public override ValueTask LockSchemaAsync(bool isStart) => ValueTask.CompletedTask;
 
-    // Nobody else could have the file open then: see Open.
+    // Nothing to check, because the exclusive lock excludes other connections. See Open.
     public override ValueTask RequireUnusedAsync(bool mayForce) => ValueTask.CompletedTask;
 
     public override ValueTask ApplyAsync(Migration step)
@@ -95,7 +95,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Runs one or several statements of text that is used once (settings, migrations).</summary>
+    /// <summary>Runs one or more statements that are used only once, such as settings and migrations.</summary>
     public void Run(string sql)
     {
         using var command = connection.CreateCommand();
@@ -104,8 +104,8 @@ internal sealed class SqliteSession : StoreSession, IDisposable
     }
 
     /// <summary>
-    /// Does the work in one write transaction. The write lock is taken at its beginning, so that what the work reads
-    /// cannot change before it writes. <paramref name="commits"/> may decide that the result is not worth a commit.
+    /// Runs the work in one write transaction. The write lock is taken at the start, so that the data that the work reads cannot change before it writes.
+    /// <paramref name="commits"/> may decide to roll back instead of committing.
     /// </summary>
     /// <exception cref="CommitOutcomeUnknownException">COMMIT failed and nothing proves that it was rolled back.</exception>
     public async ValueTask<T> WriteAsync<T>(Func<StoreSession, ValueTask<T>> work, Func<T, bool>? commits = null)
@@ -128,7 +128,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         return result;
     }
 
-    /// <summary>Reads in one transaction: every statement sees the same state of the database.</summary>
+    /// <summary>Reads in one transaction, so that every statement sees the same snapshot.</summary>
     public async ValueTask<T> SnapshotAsync<T>(Func<StoreSession, ValueTask<T>> work)
     {
         Add("BEGIN");
@@ -144,9 +144,9 @@ internal sealed class SqliteSession : StoreSession, IDisposable
     }
 
     /// <summary>
-    /// Only "busy" with the transaction still open proves that nothing was written: then it is rolled back and the
-    /// failure is an ordinary one. Any other failure may come after the commit frame reached the log (a failed fsync, a
-    /// disk that filled up behind it), where the next opening of the file would find the transaction committed.
+    /// Commits the transaction. Only "busy" with the transaction still open proves that nothing was written. The transaction is then rolled back, and the
+    /// failure is an ordinary one. Any other failure, such as a failed fsync or a full disk, may occur after the commit frame reached the WAL. The
+    /// transaction would then appear committed when the file is next opened.
     /// </summary>
     private void Commit()
     {
@@ -161,7 +161,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         }
     }
 
-    /// <summary>False where the connection does not even roll back; closing it, which follows, does.</summary>
+    /// <summary>Returns false if even the rollback fails. The connection is closed afterwards, which rolls the transaction back.</summary>
     private bool RollBack()
     {
         try
@@ -175,7 +175,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         }
     }
 
-    /// <summary>The prepared form of a statement, made at its first use.</summary>
+    /// <summary>Returns the prepared statement, and prepares it on first use.</summary>
     private SqliteStatement Prepare(string sql)
     {
         if (!statements.TryGetValue(sql, out var statement)) statements.Add(sql, statement = new SqliteStatement(Database, sql));

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Storage.Sqlite;
 /// </summary>
 internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
 {
-    /// <summary>A half of a surrogate pair is refused: replaced by U+FFFD, two keys could become one.</summary>
+    /// <summary>Rejects unpaired surrogates. Replacing them with U+FFFD could make two keys equal.</summary>
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly sqlite3 database;
@@ -21,7 +21,7 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
     public SqliteStatement(sqlite3 database, string sql)
     {
         this.database = database;
-        // To SQLite $1 is a name, and ?1 the first value.
+        // SQLite treats $1 as a named parameter and ?1 as the first positional parameter.
         Check(raw.sqlite3_prepare_v3(database, sql.Replace('$', '?'), raw.SQLITE_PREPARE_PERSISTENT, out statement));
     }
 
@@ -35,7 +35,7 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
         }
         catch (SqliteException failure) when (failure.SqliteExtendedErrorCode is raw.SQLITE_CONSTRAINT_PRIMARYKEY or raw.SQLITE_CONSTRAINT_UNIQUE)
         {
-            // The message names the columns of the key, which are the table's first ones.
+            // The message lists the key columns, which are the table's first columns.
             var key = string.Join(", ", values[..Math.Min(values.Length, failure.Message.Split(", ").Length)].ToArray());
             throw new RepeatedKeyException(raw.sqlite3_db_filename(database, "main").utf8_to_string(), $"({key})", failure);
         }
@@ -45,7 +45,7 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
         }
     }
 
-    /// <summary>Runs a statement and turns each of its rows into a value. The statement is at rest again when this returns.</summary>
+    /// <summary>Runs a statement and converts each of its rows to a value. The statement is reset before the method returns.</summary>
     public void Read<T>(List<T> rows, Func<ISqlRow, T> row, ReadOnlySpan<SqlValue> values)
     {
         try
@@ -67,7 +67,7 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
 
     public bool IsNull(int column) => raw.sqlite3_column_type(statement, column) == raw.SQLITE_NULL;
 
-    /// <summary>Read by length and not up to the first zero byte: an id may hold U+0000.</summary>
+    /// <summary>Reads the text by its length and not up to the first zero byte, because an id may contain U+0000.</summary>
     // Consecutive rows often repeat a topic name. Nodes poll the positions of all shards, so the rows share one string.
     public string Text(int column)
     {
@@ -103,7 +103,7 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
     private int Bind(int index, string text)
     {
         const int OnStack = 512;
-        // An empty span has no address, which SQLite would take for null.
+        // An empty span has no address, so SQLite would bind null.
         if (text.Length == 0) return raw.sqlite3_bind_text(statement, index, "");
         var length = Utf8.GetMaxByteCount(text.Length);
         var rented = length > OnStack ? ArrayPool<byte>.Shared.Rent(length) : null;
@@ -126,7 +126,9 @@ internal sealed class SqliteStatement : ISqlRow, ISqlRows, IDisposable
         return false;
     }
 
-    /// <summary>Reset repeats the error of a failed step, which has been thrown already; bound values are let go.</summary>
+    /// <summary>
+    /// Resets the statement and releases its bound values. The result is ignored, because it repeats the error of a failed step, which was already thrown.
+    /// </summary>
     private void Reset()
     {
         raw.sqlite3_reset(statement);

@@ -6,10 +6,10 @@ internal sealed record SqliteStoreOptions
     /// <summary>How long a statement waits for another process that is writing to the same file.</summary>
     public TimeSpan BusyTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Connections that read (takeovers, stations that are activated) while one writes.</summary>
+    /// <summary>The number of connections that can read, for takeovers and station activations, while one connection writes.</summary>
     public int ReadConnections { get; init; } = 4;
 
-    /// <summary>Page cache of each connection, in KiB.</summary>
+    /// <summary>The page cache size of each connection, in KiB.</summary>
     public int CacheKilobytes { get; init; } = 65_536;
 
     /// <summary>The full path of the history journal's SQLite file, which backup and restore include. Null leaves the journal out.</summary>

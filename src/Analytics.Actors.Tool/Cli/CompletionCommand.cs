@@ -25,7 +25,8 @@ internal static class CompletionCommand
             """),
     };
 
-    // The scripts ask the library: it answers the directive [suggest:POSITION] with one word a line; its position counts from after the program.
+    // The scripts use System.CommandLine's directive [suggest:POSITION], which prints one candidate per line. The position counts from after the program
+    // name.
     private static Command Of(string shell, string examples)
     {
         var command = new Command(shell, $"Print the completion script for {shell}.");

@@ -39,7 +39,7 @@ internal static class HelpText
         return string.Join('\n', lines);
     }
 
-    /// <param name="more">Examples, each indented, and paragraphs that explain more.</param>
+    /// <param name="more">Indented examples and explanatory paragraphs.</param>
     public static string Of(Command command, string more, int width)
     {
         var isExample = more.ReplaceLineEndings("\n").Split("\n\n", StringSplitOptions.RemoveEmptyEntries)
@@ -64,7 +64,7 @@ internal static class HelpText
             .Select(option => (Name(option), Describe(option))),
     ];
 
-    // The text beside the name, or below it where the name is too long.
+    // Puts the description beside the name, or below it if the name is too long.
     private static IEnumerable<string> Entry(string name, string says, int indent, int width)
     {
         var isBeside = name.Length + Gap <= indent;
@@ -73,7 +73,7 @@ internal static class HelpText
         return isBeside ? folded.Select((line, index) => index == 0 ? name.PadRight(indent) + line[indent..] : line) : folded.Prepend(name);
     }
 
-    /// <summary>The words that name a command, without the program's own.</summary>
+    /// <summary>Returns the words that name a command, without the program name.</summary>
     public static IReadOnlyList<string> Names(Command command) =>
         command is RootCommand ? [] : [.. command.Parents.OfType<Command>().Take(1).SelectMany(Names), command.Name];
 

@@ -13,7 +13,7 @@ internal sealed class HelpWithExamples(string text) : SynchronousCommandLineActi
 
     public static void AddTo(Command command, string text) => command.Add(new HelpOption { Recursive = false, Action = new HelpWithExamples(text) });
 
-    /// <summary>Every command below the root that has no examples has its help in the same form.</summary>
+    /// <summary>Gives all commands without examples the same help format.</summary>
     public static void AddTo(RootCommand root) => root.Options.OfType<HelpOption>().Single().Action = new HelpWithExamples("");
 
     public override int Invoke(ParseResult parseResult)

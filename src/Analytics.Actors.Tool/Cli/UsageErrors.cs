@@ -12,7 +12,7 @@ internal static partial class UsageErrors
     {
         var command = parsed.CommandResult.Command;
         var verbs = command.Subcommands.Where(below => !below.Hidden).Select(below => below.Name).ToList();
-        // A word where a verb is due is the mistake; that the verb is missing, and all that stands behind it, follows from that.
+        // An unknown word in place of a subcommand is the root cause. The missing subcommand and all later errors follow from it.
         if (verbs.Count > 0 && parsed.UnmatchedTokens.FirstOrDefault() is { } word)
         {
             var isOption = word.StartsWith('-');
@@ -42,7 +42,7 @@ internal static partial class UsageErrors
             : message;
     }
 
-    // The library takes an option that it does not know for an argument, where there is room for one: a node named --yse.
+    // The library parses an unknown option as an argument if the command accepts one, such as a node named --yse.
     private static IEnumerable<string> MisspeltOptions(ParseResult parsed) => parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? []
         : parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
             .Where(token => token.Value.StartsWith("--", StringComparison.Ordinal)).Select(token => NoOption(token.Value, parsed.CommandResult.Command));

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tool.Demo;
 /// </summary>
 internal sealed class DemoBroker : IAsyncDisposable
 {
-    // Each shard has partitions of its own, and each of those requests of its own at the brokers: no more than a few stations need.
+    // Each shard has its own partitions, and each partition causes its own broker requests. A demo with few stations needs only a few shards.
     private const int ShardsPerNode = 4;
 
     private readonly IAsyncDisposable? temporary;
@@ -24,25 +24,25 @@ internal sealed class DemoBroker : IAsyncDisposable
         (this.temporary, this.embedded) = (temporary, embedded);
     }
 
-    /// <summary>The nodes' group.</summary>
+    /// <summary>The group name of the nodes.</summary>
     public string Group { get; }
 
     public KafkaClientOptions Kafka { get; }
 
-    /// <summary>What the nodes run.</summary>
+    /// <summary>The pipeline that the nodes run.</summary>
     public PipelineConfiguration Pipeline { get; }
 
     public int Shards { get; }
 
     public DemoTopics Topics { get; }
 
-    /// <summary>It forgets what is beyond 5 MB of a partition, read or not.</summary>
+    /// <summary>True for the embedded broker, which keeps only 5 MB per partition and discards older records even if they are unread.</summary>
     public bool IsEmbedded => embedded is not null;
 
-    /// <summary>Partitions by topic, of all that stations write to.</summary>
+    /// <summary>The partition count of each source topic.</summary>
     public required IReadOnlyDictionary<string, int> SourcePartitions { get; init; }
 
-    /// <summary>Where the demo's own uploads and dead letters begin.</summary>
+    /// <summary>The offsets at which the demo's own uploads and dead letters begin.</summary>
     public required IReadOnlyDictionary<TopicPartition, long> ReadBackFrom { get; init; }
 
     public static DemoBroker StartEmbedded(PipelineConfiguration pipeline, int nodes)
@@ -86,7 +86,7 @@ internal sealed class DemoBroker : IAsyncDisposable
             foreach (var (topic, partitions) in topics.Outputs.Append(new(topics.DeadLetters, topics.Internal[topics.DeadLetters])))
             {
                 var state = await temporary.GetOrCreateAsync(topic, partitions, cancellation).ConfigureAwait(false);
-                // One that was made a moment ago may not have its leaders yet.
+                // A newly created topic may not have leaders yet.
                 var isNew = state.Created || topics.Internal.ContainsKey(topic);
                 foreach (var partition in Partitions(topic, state.Partitions))
                     begins[partition] = isNew ? 0 : (await temporary.Admin.QueryOffsetsAsync(partition).ConfigureAwait(false)).High;
@@ -110,7 +110,7 @@ internal sealed class DemoBroker : IAsyncDisposable
         if (temporary is not null) await temporary.DisposeAsync().ConfigureAwait(false);
     }
 
-    // A topic that is keyed by station has as many partitions as there are shards.
+    // A topic that is keyed by station needs one partition per shard.
     private static async Task<int> ShardsAsync(PipelineConfiguration pipeline, int nodes, TopicAdmin admin)
     {
         foreach (var topic in pipeline.KafkaTopics.Where(topic => topic.Keyed))

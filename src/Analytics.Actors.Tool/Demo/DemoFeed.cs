@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tool.Demo;
 /// <param name="appliedParts">Returns the number of station events applied so far; null if the broker retains all records.</param>
 internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func<CancellationToken, Task<long>>? appliedParts) : IDisposable
 {
-    // An embedded broker keeps 5 MB of a partition.
+    // The embedded broker keeps only 5 MB per partition.
     private const long UnreadBytesMax = 2L * 1024 * 1024;
     private const int UnacknowledgedMax = 2_000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
@@ -22,7 +22,7 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
     private long producedBytes;
     private long readBytes;
 
-    /// <summary>Sends one record; waits while as much is under way as may be.</summary>
+    /// <summary>Sends one record. Waits while the number of unacknowledged records is at its limit.</summary>
     public async Task SendAsync(DemoRecord record, int shards, CancellationToken cancellation)
     {
         await room.WaitAsync(cancellation).ConfigureAwait(false);
@@ -67,7 +67,7 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
             throw new TimeoutException($"the broker did not acknowledge all records within {StallMonitor.Limit.TotalSeconds:0} s");
     }
 
-    /// <summary>The demo's one clock, ms since 1970 UTC.</summary>
+    /// <summary>The demo's only clock, in Unix milliseconds.</summary>
     public static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     public void Dispose() => room.Dispose();

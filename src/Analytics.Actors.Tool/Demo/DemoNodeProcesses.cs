@@ -15,7 +15,7 @@ namespace Analytics.Actors.Tool.Demo;
 /// </summary>
 internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards, IClusterStore store, TimeSpan stopLimit) : IDemoCluster
 {
-    // What a process ends with that was killed.
+    // The exit code of a process that was killed with SIGKILL.
     private const int Killed = 128 + 9;
 
     private readonly HttpClient http = new() { Timeout = StallMonitor.Limit };
@@ -29,7 +29,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     public IReadOnlyList<string> Ended => [.. ended.Select(process => process.ExitMessage)];
 
-    // Orders close seconds after their last record, and nobody tells of those through the API.
+    // The windows of charging orders close seconds after their last record, and the API does not report open windows.
     public int IdlePolls => 40;
 
     public bool HasFailed => hasStarted ? Nodes == 0 : !ended.IsEmpty;
@@ -64,7 +64,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         return lag == 0 ? "" : $"lag of {lag} records";
     }
 
-    // By the shards' own count, which goes with them to another node; one on its way there has what it had.
+    // Uses the shards' own counts, which move with them to another node. A shard that is being handed over keeps its last known count.
     public async Task<long> AppliedEventsAsync(IReadOnlySet<string> sources)
     {
         foreach (var mark in await ChecksumsAsync().ConfigureAwait(false)) applied[(mark.Shard, mark.Topic, mark.Partition)] = mark.Count;
@@ -86,7 +86,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     public async Task<IReadOnlyList<string>> StopAsync()
     {
         isStopping = true;
-        // The end of its input tells a node to stop in order.
+        // A node stops gracefully when its standard input closes.
         foreach (var process in processes) process.CloseInput();
         List<string> unfinished = [.. ended.Where(process => process.ExitCode is not (0 or Killed)).Select(process => process.ExitMessage)];
         foreach (var process in processes.Except(ended))
@@ -118,7 +118,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         return process;
     }
 
-    // All run, every shard has an owner, and each node its share.
+    // Returns true if all nodes run, every shard has an owner, and each node owns its share.
     private async Task<bool> IsReadyAsync()
     {
         try
@@ -143,7 +143,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     private async Task<DemoActivity> ReadAsync(NodeProcess process)
     {
-        // What it was about to do is done by others.
+        // Other nodes take over the pending work of a node that has exited.
         if (ended.Contains(process))
             return process.Counted with { Stations = 0, LagByTopic = new Dictionary<string, long>(), OpenBatchesByModule = new Dictionary<string, long>() };
         if (process.Address is null) return process.Counted;
@@ -251,10 +251,10 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
         public Task Ended { get; }
 
-        /// <summary>Where its API is; null until it has told.</summary>
+        /// <summary>The address of the node's API, or null until the node has registered it.</summary>
         public Uri? Address { get; set; }
 
-        /// <summary>What it has counted, when it was asked last.</summary>
+        /// <summary>The node's counters from the last query.</summary>
         public DemoActivity Counted { get; set; } = DemoActivity.Empty;
 
         public int ExitCode => process.ExitCode;

@@ -6,36 +6,36 @@ namespace Analytics.Actors.Tool.Demo;
 /// <summary>The parsed arguments of the <c>demo</c> command.</summary>
 internal sealed record DemoOptions
 {
-    /// <summary>For how long records are produced.</summary>
+    /// <summary>How long records are produced.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
     public int Stations { get; init; } = 200;
 
     /// <summary>Simulate OCPP chargers instead of the stations of the default pipeline.</summary>
     public bool IsOcpp { get; init; }
 
-    /// <summary>Records per second after the start burst.</summary>
+    /// <summary>Records per second after the initial burst.</summary>
     public double Rate { get; init; } = 500;
 
-    /// <summary>What is sent in place of what simulated stations say; null: simulate.</summary>
+    /// <summary>The records to send instead of simulated ones, or null to simulate stations.</summary>
     public IEnumerable<DueRecord>? Records { get; init; }
 
-    /// <summary>The file for the report; null: none.</summary>
+    /// <summary>The report file, or null to write none.</summary>
     public string? Report { get; init; }
 
-    /// <summary>Parts that the node drops, and applies twice, on purpose.</summary>
+    /// <summary>The number of station events that the node deliberately drops. <see cref="Duplicate"/> is the number that it applies twice.</summary>
     public int Drop { get; init; }
     public int Duplicate { get; init; }
     public int Seed { get; init; } = 1;
 
-    /// <summary>With more than one, each is a process of its own.</summary>
+    /// <summary>The number of nodes. With more than one, each runs in its own process.</summary>
     public int Nodes { get; init; } = 1;
 
-    /// <summary>Which code the pipeline may name.</summary>
+    /// <summary>The folders and interpreters for the module code that the pipeline may use.</summary>
     public CodeOptions Code { get; init; } = new();
 
-    /// <summary>The user's brokers, host:port, comma-separated; null: an embedded one.</summary>
+    /// <summary>The user's brokers as comma-separated host:port pairs, or null for an embedded broker.</summary>
     public string? BootstrapServers { get; init; }
 
-    /// <summary>Keep the node's database and log in this directory; null: a temporary one, deleted at the end.</summary>
+    /// <summary>The directory in which the node's database and log are kept. Null selects a temporary directory that is deleted at the end.</summary>
     public string? Keep { get; init; }
 }

@@ -23,27 +23,27 @@ internal readonly record struct ExpectedRejection(int Index, string Code);
 /// <summary>The expected effects of a demo record. They follow from how the record was built, and are never computed by the code under test.</summary>
 internal sealed record Expectation
 {
-    /// <summary>For every station, present and future: each shard applies it once, at index 0 and ordinal 0.</summary>
+    /// <summary>True if the record applies to all current and future stations. Each shard applies it once, at index 0 and ordinal 0.</summary>
     public bool IsGlobal { get; init; }
 
-    /// <summary>One per station, in the order of their first items; empty for a global record.</summary>
+    /// <summary>One event per station, in the order of the stations' first items. Empty for a global record.</summary>
     public IReadOnlyList<ExpectedEvent> Events { get; init; } = [];
 
     public IReadOnlyList<ExpectedRejection> Rejections { get; init; } = [];
 
-    /// <summary>What is wrong with the record; null for a good one.</summary>
+    /// <summary>The record's defect, or null for a valid record.</summary>
     public BadRecordKind? Bad { get; init; }
 
     /// <summary>True if the record is part of a burst. The demo reports the latency separately while the cluster works on such a record.</summary>
     public bool IsBurst { get; init; }
 
-    /// <summary>Nothing of the record can be applied.</summary>
+    /// <summary>True if no part of the record can be applied.</summary>
     public bool IsRejectedWhole => !IsGlobal && Events.Count == 0;
 
-    /// <summary>A good global record.</summary>
+    /// <summary>The expectation for a valid global record.</summary>
     public static readonly Expectation Global = new() { IsGlobal = true };
 
-    /// <summary>A good record about one station.</summary>
+    /// <summary>Returns the expectation for a valid record about one station.</summary>
     public static Expectation Of(string station) => new() { Events = [new ExpectedEvent(station, 0)] };
 
     public static Expectation Rejected(BadRecordKind kind, string code) =>

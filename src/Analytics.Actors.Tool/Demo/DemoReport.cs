@@ -56,10 +56,10 @@ internal sealed record DemoReport
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>Acknowledged by Kafka.</summary>
+    /// <summary>The number of records that Kafka acknowledged.</summary>
     public required long RecordsIn { get; init; }
 
-    /// <summary>Of those, neither lost nor rejected whole.</summary>
+    /// <summary>The number of acknowledged records that were neither lost nor rejected as a whole.</summary>
     public required long RecordsApplied { get; init; }
     public required long RecordsLost { get; init; }
     public required long RecordsDuplicated { get; init; }
@@ -70,11 +70,13 @@ internal sealed record DemoReport
     public long BatchesTimedOut { get; init; }
     public required long Uploads { get; init; }
     public required long DeadLetters { get; init; }
-    /// <summary>For how long records were produced.</summary>
+    /// <summary>How long records were produced.</summary>
     public double Seconds { get; init; }
     public double RecordsPerSecond => Seconds > 0 ? Math.Round(RecordsIn / Seconds, 1) : 0;
 
-    /// <summary>From the acknowledgement of the record that completed a trigger, and of orders from their second's closing.</summary>
+    /// <summary>
+    /// The latency from the acknowledgement of the record that completed a trigger. For charging orders, it starts when their one-second window closes.
+    /// </summary>
     public required LatencyReport LatencyMs { get; init; }
 
     /// <summary>The latencies that start after the warm-up, including those during later bursts. All figures are 0 in a shorter run.</summary>
@@ -96,10 +98,10 @@ internal sealed record DemoReport
     public string Canary => LedgerSelfCheck.Judge(CanaryFaults).Passed ? "passed" : "failed";
     public required IReadOnlyList<LedgerCheck> Checks { get; init; }
 
-    /// <summary>Records of which nothing could be applied: each became a dead letter.</summary>
+    /// <summary>The number of records that were rejected as a whole. Each became a dead letter.</summary>
     public required long RecordsRejected { get; init; }
 
-    /// <summary>What records say of stations, each once; a global record counts once per shard.</summary>
+    /// <summary>The number of expected station events. A global record counts once per shard.</summary>
     public required long PartsExpected { get; init; }
     public required long PartsApplied { get; init; }
     public required IReadOnlyList<ModuleReport> Modules { get; init; }
@@ -113,14 +115,14 @@ internal sealed record DemoReport
     public required long ResultsRead { get; init; }
     public required IReadOnlyList<PlantedFault> CanaryFaults { get; init; }
 
-    /// <summary>0 where everything holds, else 1.</summary>
+    /// <summary>0 if all checks passed, otherwise 1.</summary>
     [System.Text.Json.Serialization.JsonIgnore]
     public int ExitCode => Verdict == "passed" ? 0 : 1;
 
     public string ToJson() => JsonSerializer.Serialize(this, Format);
 
-    /// <summary>The report for people: figures, then the checks, the failed ones with what was found.</summary>
-    /// <param name="isBrief">For a screen: the figures stay in sight, and of the checks that passed only the first are named.</param>
+    /// <summary>Returns the human-readable report: the figures, then the checks, with the findings of the failed ones.</summary>
+    /// <param name="isBrief">True to keep the figures visible on a screen by listing only the first checks that passed.</param>
     public string ToText(bool isBrief = false)
     {
         var text = new StringBuilder();

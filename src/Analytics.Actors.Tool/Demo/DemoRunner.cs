@@ -35,7 +35,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private readonly OcppDemo? ocpp = options.IsOcpp ? new OcppDemo(options, pipeline, output) : null;
 
-    /// <summary>Runs the demo; the exit code: 0 all is right, 1 something is not.</summary>
+    /// <summary>Runs the demo. Returns the exit code 0 if all checks passed, and otherwise 1.</summary>
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
         await using var preload = options.Nodes == 1 ? new LibraryPreload() : null;
@@ -118,7 +118,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         return report.ExitCode;
     }
 
-    // One node runs in the demo's own process, where faults can be planted; several are processes of the same program.
+    // A single node runs in the demo's process, where faults can be injected. Several nodes run as child processes of the same program.
     private async Task<IDemoCluster> ClusterAsync(
         string directory, DemoBroker broker, SqliteCheckpointStore store, ILoggerFactory logging, CancellationToken cancellation)
     {
@@ -189,7 +189,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         }
         catch (OperationCanceledException)
         {
-            // Ctrl-C: what was produced is still checked.
+            // After Ctrl-C, the records produced so far are still checked.
         }
         catch (TimeoutException stalled)
         {

@@ -16,7 +16,7 @@ internal sealed record DemoSnapshot
     public required IReadOnlyList<ModuleActivity> Modules { get; init; }
     public int Nodes { get; init; } = 1;
 
-    /// <summary>Nodes that have ended by themselves, and how.</summary>
+    /// <summary>The exit messages of the nodes that have exited unexpectedly.</summary>
     public IReadOnlyList<string> Ended { get; init; } = [];
     public int Stations { get; init; }
     public long Uploads { get; init; }
@@ -31,7 +31,7 @@ internal sealed record DemoSnapshot
     /// <summary>The latency during bursts, or null if none has been measured.</summary>
     public LatencyReport? DuringBursts { get; init; }
 
-    /// <summary>What is going on, in a word or two: starting, running, draining.</summary>
+    /// <summary>The current phase: starting, running or draining.</summary>
     public string Phase { get; init; } = "running";
 
     public long Records => Topics.Sum(topic => topic.Records);

@@ -13,18 +13,18 @@ internal sealed class DemoTopics(PipelineConfiguration pipeline, string group, i
 
     public string DeadLetters => $"{group}.dead-letters";
 
-    /// <summary>Those that belong to the group alone.</summary>
+    /// <summary>The group's internal topics.</summary>
     public IReadOnlyDictionary<string, int> Internal => new Dictionary<string, int>(StringComparer.Ordinal)
     {
         [DeadLetters] = OutputPartitions,
         [$"{group}.replays"] = OutputPartitions,
     };
 
-    /// <summary>Those that stations write to.</summary>
+    /// <summary>The topics that stations write to.</summary>
     public IReadOnlyDictionary<string, int> Sources => pipeline.KafkaTopics.Where(topic => topic.OutputOf is null)
         .ToDictionary(topic => topic.Name, topic => topic.Keyed ? shards : SourcePartitions, StringComparer.Ordinal);
 
-    /// <summary>Those that hold the uploads of modules.</summary>
+    /// <summary>The topics that receive the uploads of modules.</summary>
     public IReadOnlyDictionary<string, int> Outputs => pipeline.Modules.Values.Where(module => module.Enabled).Select(module => module.OutputTopic).Distinct()
         .ToDictionary(topic => topic, _ => OutputPartitions, StringComparer.Ordinal);
 

@@ -17,7 +17,7 @@ internal sealed class DemoView(IDemoCluster cluster, Func<LedgerProgress> readPr
     private Task showing = Task.CompletedTask;
     private TimeSpan? total;
 
-    /// <summary>Starting, running, draining.</summary>
+    /// <summary>The current phase: starting, running or draining.</summary>
     public string Phase { get; set; } = "starting";
 
     /// <summary>Starts the phase that the duration refers to.</summary>

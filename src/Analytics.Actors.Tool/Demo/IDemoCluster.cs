@@ -7,10 +7,10 @@ namespace Analytics.Actors.Tool.Demo;
 /// <remarks>If no node is left, the queries throw an <see cref="InvalidOperationException"/> with the reason instead of returning empty counts.</remarks>
 internal interface IDemoCluster : IAsyncDisposable
 {
-    /// <summary>How many run.</summary>
+    /// <summary>The number of running nodes.</summary>
     int Nodes { get; }
 
-    /// <summary>Those that have ended by themselves, or were killed, and how; the others go on.</summary>
+    /// <summary>The exit messages of the nodes that have exited or were killed. The other nodes continue.</summary>
     IReadOnlyList<string> Ended => [];
 
     /// <summary>The number of consecutive idle polls, 100 ms apart, after which the cluster counts as drained.</summary>
@@ -22,7 +22,7 @@ internal interface IDemoCluster : IAsyncDisposable
     /// <summary>Starts the nodes and waits until all shards run.</summary>
     Task StartAsync(CancellationToken cancellation);
 
-    /// <summary>Where to look at it, for people; known after the start.</summary>
+    /// <summary>The cluster's addresses, for display. They are known after the start.</summary>
     string Addresses { get; }
 
     /// <summary>Describes the pending work. Returns an empty string if there is none.</summary>
@@ -34,10 +34,10 @@ internal interface IDemoCluster : IAsyncDisposable
     /// <summary>Returns the checksums of the applied station events, per shard and source partition.</summary>
     Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync();
 
-    /// <summary>What the nodes have counted; where one does not answer, what it last said.</summary>
+    /// <summary>Returns the nodes' counters. For a node that does not respond, its last values are used.</summary>
     Task<DemoActivity> ReadAsync();
 
-    /// <summary>Stops the nodes in order: what they did not finish.</summary>
+    /// <summary>Stops the nodes gracefully and returns their unfinished work.</summary>
     Task<IReadOnlyList<string>> StopAsync();
 }
 
@@ -52,7 +52,7 @@ internal sealed record DemoActivity
     public IReadOnlyDictionary<string, long> OpenBatchesByModule { get; init; } = new Dictionary<string, long>();
     public IReadOnlyDictionary<string, long> UploadsByTopic { get; init; } = new Dictionary<string, long>();
 
-    /// <summary>Attempts by module and outcome.</summary>
+    /// <summary>The number of attempts by module and outcome.</summary>
     public IReadOnlyDictionary<(string Module, string Outcome), long> Calls { get; init; } = new Dictionary<(string, string), long>();
     public long BatchesCompleted { get; init; }
     public long BatchesTimedOut { get; init; }

@@ -16,22 +16,22 @@ internal sealed class LiveTable
 
     private readonly IAnsiConsole console;
 
-    // One place, the newest snapshot wins.
+    // The channel holds only the newest snapshot.
     private readonly Channel<DemoSnapshot> snapshots = Channel.CreateBounded<DemoSnapshot>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
-    /// <param name="console">Null: the process's own.</param>
+    /// <param name="console">Null selects the process's console.</param>
     public LiveTable(IAnsiConsole? console = null) =>
         this.console = console
         ?? AnsiConsole.Create(new AnsiConsoleSettings { Interactive = Screen.IsLive ? InteractionSupport.Detect : InteractionSupport.No });
 
-    /// <summary>Gives the newest snapshot; returns at once.</summary>
+    /// <summary>Publishes the newest snapshot without blocking.</summary>
     public void Show(DemoSnapshot snapshot) => snapshots.Writer.TryWrite(snapshot);
 
-    /// <summary>No more snapshots: <see cref="RunAsync"/> draws the last one and ends.</summary>
+    /// <summary>Signals that no more snapshots follow. <see cref="RunAsync"/> draws the last one and ends.</summary>
     public void Complete() => snapshots.Writer.TryComplete();
 
-    /// <summary>Draws until <see cref="Complete"/> or cancellation, on a thread of its own where the console blocks.</summary>
+    /// <summary>Draws until <see cref="Complete"/> or cancellation. It runs on another thread, because the console may block.</summary>
     public Task RunAsync(CancellationToken cancellation) => Task.Run(
         async () =>
         {
@@ -45,12 +45,12 @@ internal sealed class LiveTable
             }
             catch (IOException)
             {
-                // The reader of our output is gone; the demo and its report go on.
+                // The reader of the output has closed it. The demo and its report continue.
             }
         },
         CancellationToken.None);
 
-    /// <summary>The picture, for a terminal of so many lines: what all topics and modules do comes first, then the busiest topics.</summary>
+    /// <summary>Renders a snapshot for a terminal of this height. The totals and the modules come first, followed by the busiest topics.</summary>
     public static IRenderable Table(DemoSnapshot snapshot, int height)
     {
         List<IRenderable> parts = [new Markup($"[bold]{Markup.Escape(Heading(snapshot))}[/]"), new Text(Totals(snapshot)),
@@ -60,7 +60,7 @@ internal sealed class LiveTable
             [Markup.Escape(module.Module), Count(module.Calls), Rate(module.CallsPerSecond), Count(module.Results), Problem(module.Errors),
                 Count(module.BatchesOpen), Count(module.Uploads)])));
 
-        // Headings, the line between the tables, the one that says how many are left out, and the cursor's own.
+        // Four lines are reserved for the headings, the gap between the tables, the count of omitted topics and the cursor.
         var room = height - parts.Count - snapshot.Modules.Count - 4;
         var busiest = snapshot.Topics.OrderByDescending(topic => topic.Records).ToList();
         if (room <= 1) return new Rows(parts);
@@ -87,7 +87,7 @@ internal sealed class LiveTable
         return table;
     }
 
-    /// <summary>The same in one line.</summary>
+    /// <summary>Renders a snapshot as one line.</summary>
     public static string Line(DemoSnapshot snapshot) => string.Create(
         CultureInfo.InvariantCulture,
         $"{snapshot.Elapsed.TotalSeconds:0} s {snapshot.Phase}: {snapshot.Records} records, {snapshot.RecordsPerSecond:0}/s, "
@@ -113,7 +113,7 @@ internal sealed class LiveTable
         await foreach (var snapshot in snapshots.Reader.ReadAllAsync(cancellation).ConfigureAwait(false))
         {
             last = snapshot;
-            // The demo's own time decides, so that a slow reader gets no burst of lines.
+            // Use the demo's elapsed time, so that a slow reader does not get a burst of lines.
             if (shown is not null && snapshot.Elapsed - shown.Elapsed < BetweenLines && snapshot.Phase == shown.Phase) continue;
             console.Profile.Out.Writer.WriteLine(Line(snapshot));
             shown = snapshot;

@@ -10,8 +10,8 @@ internal static class ImportRemarks
 {
     private const int ShownMax = 100;
 
-    /// <param name="nodeFile">Where the node's configuration was written.</param>
-    /// <param name="pipelineFile">Where the pipeline was written.</param>
+    /// <param name="nodeFile">The path of the written node configuration.</param>
+    /// <param name="pipelineFile">The path of the written pipeline.</param>
     public static IReadOnlyList<ImportRemark> Of(ImportSource source, ImportResult result, string nodeFile, string pipelineFile)
     {
         var keys = result.Keys.ToLookup(key => key.Key, StringComparer.Ordinal);
@@ -19,7 +19,7 @@ internal static class ImportRemarks
         foreach (var (path, found) in source.Remarks)
         {
             var key = keys[path].FirstOrDefault();
-            // What is not taken over may come from anywhere. Members of a section are told each for itself.
+            // The origin of a value that is not imported does not matter. The fields of a section are reported individually.
             if (key is null ? !IsWithinSection(path) : key.Fate is KeyOutcome.NotNeeded or KeyOutcome.Refused) continue;
             var file = (key is null ? PythonImport.IsOfPipeline(path) : key.Text.StartsWith("pipeline", StringComparison.Ordinal)) ? pipelineFile : nodeFile;
             foreach (var remark in found)
@@ -48,7 +48,7 @@ internal static class ImportRemarks
         var change = key.Variable is { } variable ? $"Set {variable} in the node's environment, or add the value to {file}." : $"Add the value to {file}.";
         return remark.Kind switch
         {
-            // One variable may stand in several keys, and what to do is the same.
+            // One variable may appear in several keys. The advice is the same for all of them, so the path is omitted.
             RemarkKind.Environment =>
                 $"{(key.Variable is null ? $"{path}: " : "")}{remark.Subject} is read from the environment and has no default. {change}",
             RemarkKind.Condition => $"{path} is set only {remark.Subject}. {change}",

@@ -19,8 +19,8 @@ internal sealed class ImportSource
     private readonly HashSet<SourceValue> within = [];
     private int values;
 
-    /// <param name="settings">Each with its name, in order.</param>
-    /// <param name="parts">Names that stand in other settings: they are no settings of their own.</param>
+    /// <param name="settings">The settings with their names, in order.</param>
+    /// <param name="parts">The names that other settings refer to. They are not settings themselves.</param>
     internal ImportSource(IEnumerable<KeyValuePair<string, SourceValue>> settings, IReadOnlySet<string> parts, IReadOnlyList<UnparsedLine> notUnderstood)
     {
         foreach (var (name, value) in settings) Values[name] = Node(value, name, isItem: false, 0);
@@ -32,12 +32,12 @@ internal sealed class ImportSource
     public IReadOnlyList<UnparsedLine> Unparsed { get; }
     internal IReadOnlySet<string> ReferencedNames { get; }
 
-    /// <summary>What there is to say about values, by their paths: names joined by dots.</summary>
+    /// <summary>The remarks about values, by dot-separated path.</summary>
     internal IReadOnlyDictionary<string, IReadOnlyList<Remark>> Remarks => remarks;
 
     public bool IsUnknown(string path) => unknown.Contains(path);
 
-    /// <param name="isItem">Whether it stands in a list, whose path is its own: of half a list nothing could be made.</param>
+    /// <param name="isItem">True if the value is inside a list. It then shares the list's path, because a partly known list is unusable.</param>
     private JsonNode? Node(SourceValue value, string path, bool isItem, int depth)
     {
         if (++values > ValuesMax || depth > DepthMax) value = UnknownValue.Because(1, "is nested too deeply or contains too many values");
@@ -73,7 +73,7 @@ internal sealed class ImportSource
         return null;
     }
 
-    // A list tells the remarks of its items, of a long one the first.
+    // A list collects the remarks of its items, up to a limit.
     private void Remark(string path, SourceValue value)
     {
         if (!remarks.TryGetValue(path, out var known)) remarks[path] = value.Remarks;

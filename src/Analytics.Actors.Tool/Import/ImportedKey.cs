@@ -3,16 +3,16 @@ namespace Analytics.Actors.Tool.Import;
 /// <summary>The outcome of importing one configuration key.</summary>
 internal enum KeyOutcome
 {
-    /// <summary>Taken over; the text says as what.</summary>
+    /// <summary>The key was imported. The text names its new location.</summary>
     Taken,
 
-    /// <summary>Not needed any more; the text says why.</summary>
+    /// <summary>The key is not needed. The text explains why.</summary>
     NotNeeded,
 
-    /// <summary>Cannot be taken over; the text says why, and what to do.</summary>
+    /// <summary>The key cannot be imported. The text explains why and what to do.</summary>
     Refused,
 
-    /// <summary>Its value is not known, so nothing was written for it; the text says where it belongs.</summary>
+    /// <summary>The key's value is unknown, so nothing was written. The text names where the value belongs.</summary>
     NotKnown,
 }
 

@@ -32,10 +32,10 @@ internal static class KafkaNames
         ["partitioner"] = ("partitioner", "producer"),
     };
 
-    /// <param name="section">consumer or producer, where the key stands there.</param>
+    /// <param name="section">"consumer" or "producer" if the key is in that section.</param>
     public static (string Name, string Section)? Of(string key, string? section)
     {
-        // A time that a request may take is a client's own.
+        // The request timeout maps to a different option for each kind of client.
         if (key == "request_timeout_ms") return section == "producer" ? ("request.timeout.ms", "producer") : ("socket.timeout.ms", "common");
         return Known.TryGetValue(key, out var found) ? found : null;
     }

@@ -12,17 +12,17 @@ internal static class PythonFile
 {
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(30);
 
-    /// <summary>Python that reads standard input; as a module, with a function that reads bytes.</summary>
+    /// <summary>The Python script. It reads standard input, and offers a function that reads bytes when it is imported as a module.</summary>
     internal static readonly string Script = ReadScript();
 
     /// <param name="python">The interpreter.</param>
     /// <param name="source">The file's bytes.</param>
-    /// <param name="encoding">As Python names it; null: what the file says.</param>
-    /// <returns>Null where the bytes are no text in that encoding.</returns>
-    /// <exception cref="FormatException">It cannot be read; with line and reason.</exception>
+    /// <param name="encoding">The encoding under its Python name, or null to use the file's declaration.</param>
+    /// <returns>Null if the bytes are not valid text in that encoding.</returns>
+    /// <exception cref="FormatException">The file cannot be read. The message gives the line and the reason.</exception>
     public static ImportSource? Read(string python, byte[] source, string? encoding = null) => Source(JsonNode.Parse(Run(python, source, encoding))!);
 
-    /// <summary>What the script told.</summary>
+    /// <summary>Converts the script's report.</summary>
     internal static ImportSource? Source(JsonNode report)
     {
         if (report["isUnreadable"] is not null) return null;
@@ -35,7 +35,7 @@ internal static class PythonFile
 
     private static string Run(string python, byte[] source, string? encoding)
     {
-        // Isolated: neither the environment nor the folder changes what runs.
+        // Isolated mode ensures that neither the environment nor the current folder changes what runs.
         var start = new ProcessStartInfo(python, ["-I", "-S", "-W", "ignore", "-c", Script, .. encoding is null ? Array.Empty<string>() : [encoding]])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
@@ -48,7 +48,7 @@ internal static class PythonFile
             if (!process.WaitForExit(TimeLimit)) process.Kill();
             process.WaitForExit();
             Task.WaitAll(output, errors, input);
-            // What Python says of its own end may quote the file.
+            // Python's error output is not shown, because it may quote the file.
             return process.ExitCode == 0 ? output.Result : throw new FormatException(
                 $"{python} failed to evaluate the file (time limit: {TimeLimit.TotalSeconds} s). "
                     + "Either the file needs too much time or memory, or the interpreter is not Python 3.8 or later");
@@ -67,11 +67,11 @@ internal static class PythonFile
         }
         catch (IOException)
         {
-            // It ended before it had read all, and its exit code says so.
+            // The process exited before it had read all input, and its exit code reports that.
         }
     }
 
-    // They are there by their numbers, since one may stand in several places, and even in itself.
+    // Values are referenced by number, because one value may appear in several places and even within itself.
     private static List<SourceValue> Values(JsonArray told)
     {
         var values = told.Select(value => value!["members"] is not null ? new MappingValue()
@@ -95,11 +95,11 @@ internal static class PythonFile
 
     private static List<KeyValuePair<string, SourceValue>> Settings(JsonNode report, List<SourceValue> values)
     {
-        // Modules and loggers have names of settings too.
+        // Imported modules and loggers may have the same names as settings.
         var settings = Members(report["names"]!, values).Where(name => name.Value is UnknownValue
             ? PythonImport.IsSection(name.Key) && name.Key is not ("log" or "logging" or "kafka") : !name.Key.StartsWith('_')).ToList();
 
-        // Which class a program takes is decided elsewhere.
+        // The file does not determine which class a program uses.
         var members = report["classes"]!.AsObject()
             .SelectMany(entry => Members(entry.Value!, values).Select(member => (Class: entry.Key, member.Key, member.Value)));
         foreach (var section in members.Where(member => PythonImport.IsSection(member.Key)).GroupBy(member => member.Key))

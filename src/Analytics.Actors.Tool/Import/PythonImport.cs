@@ -18,7 +18,7 @@ internal sealed class PythonImport
 {
     private static readonly string[] Sections = ["consumer", "producer", "listener"];
 
-    // What the library's users call each section, in Python and in YAML.
+    // The section names that the library's users write, in Python and in YAML.
     private static readonly string[] Names =
     [
         "kafka_config", "kafka", "offset_commit_config", "offset_commit", "topic_detail", "topic_details", "module_dependencies", "module_output_topics",
@@ -38,18 +38,18 @@ internal sealed class PythonImport
 
     private PythonImport(ImportSource source, JsonObject defaults) => (this.source, pipeline) = (source, (JsonObject)defaults.DeepClone());
 
-    /// <summary>Whether the library has a setting of that name.</summary>
+    /// <summary>Returns true if the library has a setting of this name.</summary>
     public static bool IsSection(string name) => Names.Contains(name.ToLowerInvariant());
 
     private JsonObject Topics => (JsonObject)pipeline["topics"]!;
     private JsonObject Modules => (JsonObject)pipeline["modules"]!;
 
-    /// <summary>Whether a section, or a key of it, goes into the pipeline.</summary>
+    /// <summary>Returns true if a section or one of its keys belongs in the pipeline.</summary>
     public static bool IsOfPipeline(string path) =>
         path.StartsWith("topic", StringComparison.OrdinalIgnoreCase) || path.StartsWith("module", StringComparison.OrdinalIgnoreCase);
 
-    /// <param name="source">The configuration as it was read.</param>
-    /// <param name="defaults">The shipped pipeline.</param>
+    /// <param name="source">The parsed configuration.</param>
+    /// <param name="defaults">The bundled pipeline.</param>
     public static ImportResult Run(ImportSource source, JsonObject defaults)
     {
         var import = new PythonImport(source, defaults);
@@ -204,11 +204,11 @@ internal sealed class PythonImport
         });
     }
 
-    // What the shipped pipeline says of a field of that name (its type, where it comes from) stays.
+    // Keeps the bundled pipeline's declaration of a field with the same name, such as its type and source.
     private static JsonArray Fields(JsonArray? known, JsonArray names) => new([.. names.Select(name =>
         (known?.FirstOrDefault(field => field is JsonObject from && (from["as"] ?? from["from"])?.GetValue<string>() == Text(name)) ?? name)?.DeepClone())]);
 
-    // What the shipped pipeline says of a module's topics counts for those that it still has.
+    // Restricts the bundled pipeline's "requires" and trigger topics to the topics that the module still reads.
     private void Fit(JsonObject module)
     {
         var topics = (module["topics"] as JsonArray ?? []).Concat((module["dependsOn"] as JsonArray ?? []).Select(name =>
@@ -265,7 +265,7 @@ internal sealed class PythonImport
             () => fresh.ForEach(topic => topic.Value!["ttl"] = ttl));
     }
 
-    // Topics of the shipped pipeline have an envelope.
+    // All topics of the bundled pipeline declare an envelope.
     private static bool IsAdded(JsonObject topic) => topic["envelope"] is null;
 
     private void Logging(string key, string path, JsonNode? value)
@@ -289,7 +289,7 @@ internal sealed class PythonImport
         foreach (var (name, topics) in readers)
         {
             var module = Module(name);
-            // The merge order of the shipped pipeline stays, where it knows the topics.
+            // Topics that the bundled pipeline knows keep its merge order.
             var order = (module["topics"] as JsonArray)?.Select(Text).ToList() ?? [];
             module["topics"] = new JsonArray(
                 [.. topics.Distinct().OrderBy(topic => order.IndexOf(topic) is var at && at < 0 ? int.MaxValue : at).Select(topic => (JsonNode)topic)]);
@@ -309,7 +309,7 @@ internal sealed class PythonImport
         node["store"] = new JsonObject { ["path"] = $"{node["group"]!.GetValue<string>()}.db" };
     }
 
-    // A module that only the old configuration knows has no code here yet.
+    // A module that exists only in the old configuration has no code yet, so it is added as disabled.
     private JsonObject Module(string name)
     {
         if (Modules[name] is JsonObject known) return known;

@@ -5,13 +5,13 @@ namespace Analytics.Actors.Tool.Import;
 /// <summary>The reason why an imported value is unknown or may differ at run time.</summary>
 internal enum RemarkKind
 {
-    /// <summary>It comes from an environment variable, the subject.</summary>
+    /// <summary>The value comes from the environment variable that the subject names.</summary>
     Environment,
 
-    /// <summary>A statement that may run or not changes it.</summary>
+    /// <summary>A conditional statement may change the value.</summary>
     Condition,
 
-    /// <summary>The subject says in words why it is not known.</summary>
+    /// <summary>The value is unknown, and the subject explains why.</summary>
     NotKnown,
 }
 
@@ -36,7 +36,7 @@ internal sealed class ScalarValue(JsonNode? value) : SourceValue
 {
     public JsonNode? Value => value;
 
-    /// <summary>Nothing, because an environment variable has no default.</summary>
+    /// <summary>True if the value is empty because an environment variable has no default.</summary>
     public bool IsUnset => (value is null || value.ToString().Length == 0) && Remarks.Any(remark => remark.Kind == RemarkKind.Environment);
 }
 

@@ -14,7 +14,7 @@ internal static partial class YamlTree
     private const int DepthMax = 64;
     private const int ValuesMax = 1_000_000;
 
-    /// <summary>Throws <see cref="FormatException"/> with line and reason where it is not one mapping.</summary>
+    /// <summary>Reads a YAML document. Throws <see cref="FormatException"/> with the line and the reason if the source is not a single mapping.</summary>
     public static ImportSource Read(string source)
     {
         try
@@ -33,7 +33,7 @@ internal static partial class YamlTree
         throw new FormatException("must contain exactly one YAML document whose root is a mapping");
     }
 
-    // The library reads what is nested by calls within calls.
+    // The library parses nested nodes recursively, so deep nesting could overflow the stack.
     private static void CheckDepth(string source)
     {
         var parser = new Parser(new StringReader(source));

@@ -32,7 +32,7 @@ internal sealed class Declaration(string topic)
     /// <summary>Starts the value of the key <c>shape</c>.</summary>
     public static DeclaredValue.ObjectBuilder Shape(string kind) => new DeclaredValue.ObjectBuilder().With("kind", kind);
 
-    /// <param name="indent">Blanks in front of each line.</param>
+    /// <param name="indent">The number of spaces before each line.</param>
     public string Write(int indent)
     {
         var text = new StringBuilder();
@@ -52,7 +52,7 @@ internal sealed class Declaration(string topic)
         void Line(int more, string line) => text.Append(' ', indent + more).Append(line).Append('\n');
     }
 
-    // What strangers wrote stays on its line.
+    // Untrusted text must not break out of its comment line.
     private static string Plain(string remark) =>
         string.Concat(remark.Select(letter => char.IsControl(letter) || letter is '\u2028' or '\u2029' ? ' ' : letter));
 }

@@ -8,9 +8,9 @@ internal static class FieldList
     // A longer list is unreadable, and a topic without a list keeps all fields.
     private const int FieldsMax = 60;
 
-    /// <summary>Null: there are too many, or none.</summary>
-    /// <param name="items">How many items there are.</param>
-    /// <param name="hasTypes">Whether numbers and times are declared as such, so that <c>"3,5"</c> is read as one.</param>
+    /// <summary>Writes the list. Returns null if there are no fields or too many.</summary>
+    /// <param name="items">The number of sample items.</param>
+    /// <param name="hasTypes">True to declare the types of numbers and times, so that <c>"3,5"</c> is read as a number.</param>
     public static DeclaredValue? Write(IEnumerable<FieldProfile> members, int items, bool hasTypes)
     {
         var all = members.ToList();
@@ -31,12 +31,12 @@ internal static class FieldList
         return DeclaredValue.Lines(entries);
     }
 
-    /// <summary>In how many items something is.</summary>
+    /// <summary>Describes how many of the items contain something.</summary>
     public static string Share(int count, int items) => count == items
         ? string.Create(CultureInfo.InvariantCulture, $"in all {items:#,0} items")
         : string.Create(CultureInfo.InvariantCulture, $"in {count:#,0} of {items:#,0} items (missing in {items - count:#,0})");
 
-    /// <summary>What is known of a member's numbers, and where it is missing.</summary>
+    /// <summary>Describes a field's numeric range and how many items contain the field.</summary>
     public static string Remark(FieldProfile member, int items)
     {
         List<string> known = [];

@@ -11,7 +11,7 @@ internal static partial class FieldNameHints
 {
     private const string Serial = "serial";
 
-    // The likeliest first, where several stand in one record.
+    // In order of likelihood, for records that contain several of these words.
     private static readonly string[] Places =
         ["station", "chargepoint", "chargingpoint", "chargebox", "location", "site", "depot", "plant", "charger", "cpid", "站"];
     private static readonly string[] Devices =
@@ -25,18 +25,18 @@ internal static partial class FieldNameHints
     private static readonly string[] EventWords = ["send", "sent", "report", "event", "sample", "sampled", "measured", "collect", "updated", "timestamp", "ts"];
     private static readonly string[] TimeWords = ["time", "timestamp", "ts", "t", "at", "date", "datetime", "updated", "when", "hour", "epoch", "时间"];
 
-    /// <summary>Up to this rank a member may name something else.</summary>
+    /// <summary>A field with a rank up to this value may identify something other than a station.</summary>
     public const int Unlikely = 50;
 
-    /// <summary>How likely a member names the station, of those that do not: 0. A bare id is the last choice.</summary>
+    /// <summary>Returns how likely a field identifies the station, or 0 if it does not. A bare id has the lowest rank.</summary>
     public static int StationRank(string path)
     {
         var (words, own) = (Words(path), Words(Last(path)));
-        // The postal code of a location names none, its id does.
+        // A location's id identifies a station, but its postal code does not.
         var place = Find(Places, own.Count == 1 ? words : own);
         if (place >= 0 && (Ids.Contains(own[^1]) || Places.Contains(string.Concat(own)))) return 100 - place * 2 - path.Count('.');
         var part = Find(Devices, words);
-        // A meter has a serial, as a process has.
+        // Both meters and charging sessions have serial numbers.
         var isSerial = part >= 0 && own[0] == Serial;
         if (!isSerial && (!Ids.Contains(own[^1]) || Find(Sessions, words) >= 0)) return 0;
         return part >= 0 ? 10 + part : own.Count == 1 && !path.Contains('.', StringComparison.Ordinal) ? 5 : 0;
@@ -45,7 +45,7 @@ internal static partial class FieldNameHints
     /// <summary>Returns the rank of the device kind if the field identifies one of a station's devices; otherwise -1.</summary>
     public static int DeviceRank(string path) => Ids.Contains(Words(Last(path))[^1]) ? Find(Devices, Words(path)) : -1;
 
-    /// <summary>Names one charging process.</summary>
+    /// <summary>Returns true if the field identifies a charging session.</summary>
     public static bool IsSession(string path) => Words(Last(path)) is var own && Ids.Contains(own[^1]) && (own is ["id"] || Find(Sessions, own) >= 0);
 
     public static bool IsStart(string path) => Words(Last(path)).Exists(Starts.Contains);
@@ -54,7 +54,7 @@ internal static partial class FieldNameHints
 
     public static bool IsTime(string path) => Words(Last(path)).Exists(TimeWords.Contains);
 
-    /// <summary>How likely a member's time is that of what an item says; 0: it is about something else, such as an end that is planned.</summary>
+    /// <summary>Returns how likely a field holds the item's event time. Returns 0 for other times, such as a planned end.</summary>
     public static int TimeRank(string path)
     {
         var words = Words(Last(path));
@@ -63,14 +63,14 @@ internal static partial class FieldNameHints
         return rank * 10 - path.Count('.');
     }
 
-    /// <summary>What a topic's window is called in an input: its name without what all topics begin with.</summary>
+    /// <summary>Returns the name of a topic's window in a module input: the topic name without its common prefix.</summary>
     public static string InputName(string topic)
     {
         var words = Words(topic);
         return string.Join('_', words.Skip(words.Count > 2 ? 1 : 0));
     }
 
-    /// <summary>The unit of a number by its name and size, in words; null: nothing is known of it.</summary>
+    /// <summary>Describes the likely unit of a number from its name and magnitude. Returns null if the unit is unknown.</summary>
     public static string? Unit(string path, double most)
     {
         var words = Words(Last(path));

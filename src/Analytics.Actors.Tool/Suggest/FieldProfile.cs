@@ -16,26 +16,26 @@ internal sealed class FieldProfile(string path)
 
     private readonly HashSet<string> distinct = new(StringComparer.Ordinal);
 
-    /// <summary>Its path in an item: members joined by dots.</summary>
+    /// <summary>The field's dot-separated path in an item.</summary>
     public string Path => path;
 
-    /// <summary>Items that have it, and not as null.</summary>
+    /// <summary>The number of items in which the field is present and not null.</summary>
     public int Count { get; private set; }
     public int Texts { get; private set; }
     public int Numbers { get; private set; }
 
-    /// <summary>Texts that are numbers, and would be none if they were written as one: without zeros in front.</summary>
+    /// <summary>The number of strings that contain a number. Codes with leading zeros do not count.</summary>
     public int NumericTexts { get; private set; }
     public int Booleans { get; private set; }
     public int Lists { get; private set; }
 
-    /// <summary>Lists that hold an object.</summary>
+    /// <summary>The number of lists that contain an object.</summary>
     public int ObjectLists { get; private set; }
     public int Times { get; private set; }
     public double Min { get; private set; } = double.MaxValue;
     public double Max { get; private set; } = double.MinValue;
 
-    /// <summary>Different texts and numbers, as far as they were counted.</summary>
+    /// <summary>The number of distinct strings and numbers, up to the counting limit.</summary>
     public int Distinct => distinct.Count;
 
     /// <summary>True if the field holds strings, numbers or booleans, and never a list.</summary>
@@ -45,7 +45,7 @@ internal sealed class FieldProfile(string path)
     public bool HasRange => Min <= Max;
     public bool IsNumber => Lists == 0 && Numbers + NumericTexts == Count && Numbers > 0;
 
-    /// <summary>All members of an object and of the objects in it, but not of lists.</summary>
+    /// <summary>Profiles all fields of the items and of their nested objects, but not the fields inside lists.</summary>
     public static IReadOnlyList<FieldProfile> Of(IEnumerable<JsonElement> items)
     {
         OrderedDictionary<string, FieldProfile> members = new(StringComparer.Ordinal);
@@ -53,7 +53,7 @@ internal sealed class FieldProfile(string path)
         return [.. members.Values.Where(member => member.Count > 0)];
     }
 
-    /// <summary>The value at a path; null where there is none.</summary>
+    /// <summary>Returns the value at a path, or null if there is none.</summary>
     public static JsonElement? At(JsonElement item, string path)
     {
         foreach (var name in path.Split('.'))
@@ -65,7 +65,7 @@ internal sealed class FieldProfile(string path)
         return item.ValueKind == JsonValueKind.Null ? null : item;
     }
 
-    /// <summary>A value as a time; null where it is none, or says that there is none.</summary>
+    /// <summary>Parses a value as a time. Returns null if it is not a time or is a placeholder for "no time".</summary>
     public static ParsedTime? TimeOf(JsonElement value)
     {
         var json = JsonMarshal.GetRawUtf8Value(value);
@@ -77,13 +77,13 @@ internal sealed class FieldProfile(string path)
         && ((value.ValueKind == JsonValueKind.String && !value.GetString()!.All(char.IsAsciiDigit)) || FieldNameHints.IsTime(name)
             || ((ChargingHints.IsStart(name) || ChargingHints.IsStop(name)) && !ChargingHints.IsEnergy(name)));
 
-    // Without the type that connectors of databases write around it; and objects in a list, one for each gun, as the lists that a grid reads them for.
+    // Removes the type wrapper that database connectors add. Transposes a list of objects, one per gun, into the parallel lists that a grid reads.
     private static JsonElement Plain(JsonElement value)
     {
         if (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() > 0 && value[0].ValueKind == JsonValueKind.Object)
         {
             var names = value[0].EnumerateObject().Select(member => member.Name).ToList();
-            // What names stations too is a record's list of items.
+            // A list whose objects also identify stations is a record's list of items.
             var nameStation = names.Exists(name => FieldNameHints.StationRank(name) > FieldNameHints.Unlikely);
             var nameParts = !nameStation && names.Exists(name => FieldNameHints.DeviceRank(name) >= 0);
             return nameParts && LenientReader.Transposed(value) is { } lists ? JsonElement.Parse(lists) : value;
@@ -102,7 +102,7 @@ internal sealed class FieldProfile(string path)
         if (item.ValueKind != JsonValueKind.Object) return;
         foreach (var member in item.EnumerateObject())
         {
-            // No path leads there.
+            // A path cannot address such a name.
             if (member.Name.Length == 0 || member.Name.Contains('.', StringComparison.Ordinal)) continue;
             var (path, value) = (before + member.Name, Plain(member.Value));
             if (value.ValueKind == JsonValueKind.Object)

@@ -12,7 +12,7 @@ internal sealed record RecordLayout(
 
     private int Rank => Station is null ? 0 : FieldNameHints.StationRank(Station.Path);
 
-    /// <summary>The form in which stations are named best.</summary>
+    /// <summary>Returns the layout with the most likely station id field.</summary>
     public static RecordLayout Of(Sample sample)
     {
         var alone = Of(sample, new EnvelopeForm(EnvelopeKind.Object));
@@ -20,16 +20,16 @@ internal sealed record RecordLayout(
         if (list.Items.Count > 0) return alone.Items.Count == 0 ? list : Of(sample, list.Envelope[0], alone.Envelope[0]);
         var within = alone.Members.Where(member => member.ObjectLists > 0 && !member.Path.Contains('.', StringComparison.Ordinal))
             .Select(member => Of(sample, new EnvelopeForm(EnvelopeKind.Member, member.Path))).MaxBy(form => form.Rank);
-        // A list of what belongs to a station that is named beside it is a part of the item; one that is all there is holds the items.
+        // If the station id is beside the list, the list is part of the item. If the list is the only field, it holds the items.
         if (within is null || ((within.Rank == 0 || within.Rank < alone.Rank) && alone.Members.Count > 1)) return alone;
         var both = Of(sample, within.Envelope[0], alone.Envelope[0]);
-        // A few wrong records are no form of their own.
+        // A few invalid records do not justify another envelope form.
         return within.Rank > 0 && both.Rank == within.Rank && both.Station!.Count > within.Station!.Count * 1.05 ? both : within;
     }
 
     private static RecordLayout Of(Sample sample, params EnvelopeForm[] forms)
     {
-        // A record that has the list is none of the items itself.
+        // A record that contains the list is not an item itself.
         var lists = forms.Select(form => form.Member).OfType<string>().ToList();
         List<SampleItem> items =
         [
@@ -50,6 +50,6 @@ internal sealed record RecordLayout(
         _ => false,
     };
 
-    /// <summary>What a station is called in an item; null: the item does not say.</summary>
+    /// <summary>Returns the station id of an item, or null if the item has none.</summary>
     public string? StationOf(SampleItem item) => Station is not null && FieldProfile.At(item.Json, Station.Path) is { } id ? id.ToString() : null;
 }

@@ -12,12 +12,12 @@ internal static class RowTimes
     // Fewer records are not enough to infer the time zone.
     private const int RecordsMin = 10;
 
-    // Rows are written a second or two before or behind their hour.
+    // Rows may be stamped a second or two before or after the hour.
     private const long ToleranceMs = 5_000;
     private static readonly long[] Periods =
         [.. new[] { 1440L, 720, 480, 360, 240, 180, 120, 60, 30, 20, 15, 10, 5, 2, 1 }.Select(minutes => minutes * MinuteMs)];
 
-    /// <summary>The length of the periods that times lie on, of each station; null: they lie on none.</summary>
+    /// <summary>Returns the period to which the times of each station are aligned, or null if there is none.</summary>
     public static long? Period(IEnumerable<IEnumerable<long>> timesOfStations)
     {
         List<long> gaps = [], all = [];
@@ -28,11 +28,11 @@ internal static class RowTimes
             for (var at = 1; at < sorted.Count; at++) if (sorted[at] - sorted[at - 1] > ToleranceMs) gaps.Add(sorted[at] - sorted[at - 1]);
         }
 
-        // One row a station shows no gap, but who stamps them all on the hour sends rows of hours.
+        // One row per station shows no interval. If all rows are stamped on the hour, they are hourly rows.
         if (gaps.Count < 2) return all.Count > 0 && all.TrueForAll(time => IsNear(time, 4 * QuarterMs)) ? 4 * QuarterMs : null;
         foreach (var period in Periods)
         {
-            // On the hour, whichever the clock: what comes once a minute at any second is no row.
+            // Rows must be aligned to the period in any time zone. Records that arrive once a minute at arbitrary seconds are not rows.
             if (all.Count(time => IsNear(time, Math.Min(period, QuarterMs))) < all.Count * 0.8) continue;
             var (multiples, single) = (gaps.Count(gap => IsNear(gap, period)), gaps.Count(gap => Math.Abs(gap - period) <= ToleranceMs));
             if (multiples >= gaps.Count * 0.9 && single * 2 >= gaps.Count) return period;
@@ -42,16 +42,16 @@ internal static class RowTimes
     }
 
     /// <summary>
-    /// How far the clock of times without a zone is ahead of UTC, by the records' timestamps: no record is older than its newest time. Null where
-    /// they do not say.
+    /// Infers the UTC offset of times without a zone from the record timestamps, given that no record is older than its newest time. Returns null if the
+    /// timestamps are inconclusive.
     /// </summary>
-    /// <param name="aheads">By how much each record's newest time is ahead of its timestamp, were it of UTC.</param>
-    /// <param name="periodMs">A row may be so old when it is sent.</param>
-    /// <param name="usual">The pipeline's clock, which is taken where it fits; else UTC where that does.</param>
+    /// <param name="aheads">For each record, how far its newest time, read as UTC, is ahead of its timestamp.</param>
+    /// <param name="periodMs">The maximum age of a row when it is sent.</param>
+    /// <param name="usual">The pipeline's time zone, which is preferred if it fits. UTC is the second choice.</param>
     public static LocalClock? Zone(IReadOnlyCollection<long> aheads, long periodMs, LocalClock usual, long atMs)
     {
         if (aheads.Count < RecordsMin) return aheads.Count > 2 && aheads.All(ahead => Math.Abs(ahead) < MinuteMs) ? LocalClock.Utc : usual;
-        // A few may have a wrong clock.
+        // The 95th percentile ignores a few senders with a wrong clock.
         var newest = aheads.Order().ElementAt(aheads.Count * 95 / 100);
         foreach (var likely in new[] { usual, LocalClock.Utc })
         {

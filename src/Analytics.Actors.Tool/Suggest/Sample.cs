@@ -39,7 +39,7 @@ internal sealed class Sample
             values.Add(Parse(value) is { ValueKind: not JsonValueKind.Undefined } json ? json : Parse(ReadLeniently(value)));
         }
 
-        // One odd record does not say what the others are.
+        // A few unusual records do not determine the wrapping of the topic.
         if (wrapped.Count * 5 > Records.Count) Unwrap = wrapped.MaxBy(layers => layers.Count)!;
     }
 
@@ -56,14 +56,14 @@ internal sealed class Sample
     /// <summary>The values that are objects, and the objects in the values that are lists.</summary>
     public IEnumerable<SampleItem> Objects => Items(new EnvelopeForm(EnvelopeKind.Object)).Concat(Items(new EnvelopeForm(EnvelopeKind.List)));
 
-    /// <summary>There is something to go by.</summary>
+    /// <summary>True if the sample contains JSON objects to analyze.</summary>
     public bool HasObjects => values.Exists(value => value.ValueKind == JsonValueKind.Object
         || (value.ValueKind == JsonValueKind.Array && value.EnumerateArray().Any(item => item.ValueKind == JsonValueKind.Object)));
 
-    /// <summary>What has to be taken off the values, the outermost first.</summary>
+    /// <summary>The wrappers to remove from the values, outermost first.</summary>
     public IReadOnlyList<Wrapping> Unwrap { get; private set; } = [];
 
-    /// <summary>The objects that records are made of in one form.</summary>
+    /// <summary>Returns the items of all records for one envelope form.</summary>
     public IReadOnlyList<SampleItem> Items(EnvelopeForm form)
     {
         List<SampleItem> items = [];
@@ -162,7 +162,7 @@ internal sealed class Sample
         }
         catch (Exception none) when (none is JsonException or InvalidOperationException)
         {
-            // No JSON, or half a character in a text: other records say the same.
+            // The value is not JSON or contains an unpaired surrogate. The other records are enough for the analysis.
             return default;
         }
     }

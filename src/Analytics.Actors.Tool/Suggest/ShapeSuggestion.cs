@@ -12,7 +12,7 @@ internal sealed partial class ShapeSuggestion(
 
     private readonly IReadOnlyList<FieldProfile> members = form.Members;
 
-    /// <summary>False: none of these, so the window is the newest item.</summary>
+    /// <summary>Declares the shape. Returns false if no special shape fits, so the window is the latest item.</summary>
     public bool Declare()
     {
         if (Tariff() || Sessions() || Keyed() || Devices() || Rows() || Columns()) return true;
@@ -47,7 +47,7 @@ internal sealed partial class ShapeSuggestion(
         return true;
     }
 
-    // A process starts once; what has other starts under the same id is valid from each of them on.
+    // A session starts only once. If one id has several start times, each item is valid from its own start.
     private bool StartsAgain(string id, string start) => byStation.Take(StationsMax)
         .SelectMany(items => items.GroupBy(item => $"{FieldProfile.At(item.Json, id)}"))
         .Any(same => same.Select(item => $"{FieldProfile.At(item.Json, start)}").Distinct().Count() > 1);
@@ -57,12 +57,12 @@ internal sealed partial class ShapeSuggestion(
         var end = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsEnd(member.Path));
         var shape = Declaration.Shape("tariff").With("member", InputName).With("from", start).With("until", end?.Path);
         declaration.Set("shape", shape.Inline(), $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
-        // Prices stand in lists and objects of any kind: all of it counts.
+        // Prices may be in lists and objects of any kind, so all fields are kept.
         declaration.Set("fields", DeclaredValue.List(members.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
         return true;
     }
 
-    // Lists as long as one that names guns or connectors.
+    // Looks for lists that are as long as a list of gun or connector ids.
     private bool Keyed()
     {
         foreach (var keys in members.Where(member => member.Lists == member.Count && FieldNameHints.DeviceRank(member.Path) >= 0)
@@ -168,11 +168,11 @@ internal sealed partial class ShapeSuggestion(
             declaration.Remark($"The numeric grid omits {string.Join(", ", others)}. To keep all fields, remove \"period\" and \"shape\".");
     }
 
-    // Protobuf leaves out zeros.
+    // Protobuf omits zeros.
     private string Missing(FieldProfile member) => member.Count == form.Items.Count ? ""
         : $" (uncertain: if a missing value means 0, use {new FieldEntry(member.Path) { Default = 0 }.ToValue()})";
 
-    // Some senders leave out what has not changed.
+    // Some senders omit unchanged fields.
     private bool MergePartial(string? device)
     {
         var (partial, all) = (0, 0);

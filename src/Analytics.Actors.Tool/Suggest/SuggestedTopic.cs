@@ -109,7 +109,7 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         for (var at = 0; at < sample.Records.Count; at++)
         {
             RecordSplitter.Split(topic, sample.Records[at].Value, split, key: sample.Records[at].Key);
-            // Those of the record itself, and those that its window refuses.
+            // The reasons include those of the record itself and those of its window's rejections.
             if (split.Events.Count > 0 && letters[at].Count() - split.Rejected.Count < split.Items.Count) usable++;
             foreach (var reason in split.Rejected.Select(item => item.Reason.Code).Union(letters[at]))
                 rejected[reason] = rejected.GetValueOrDefault(reason) + 1;

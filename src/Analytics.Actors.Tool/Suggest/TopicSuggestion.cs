@@ -32,8 +32,8 @@ internal sealed class TopicSuggestion
             .Where(member => FieldNameHints.TimeRank(member.Path) > 0).MaxBy(member => FieldNameHints.TimeRank(member.Path));
     }
 
-    /// <summary>The topic's entry for the pipeline file.</summary>
-    /// <param name="clock">The pipeline's, of which times without a zone are.</param>
+    /// <summary>Returns the topic's entry for the pipeline file.</summary>
+    /// <param name="clock">The pipeline's time zone, which applies to times without a zone.</param>
     public static Declaration Of(string topic, Sample sample, LocalClock clock, Selection selection)
     {
         var suggestion = new TopicSuggestion(

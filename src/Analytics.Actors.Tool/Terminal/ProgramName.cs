@@ -6,19 +6,20 @@ internal static class ProgramName
     /// <summary>The name that messages, logs and the documentation use.</summary>
     public const string Default = "analytics";
 
-    // Where the script of a clone says how it was called.
+    // The launcher script of a clone sets this variable to the name by which it was called.
     private const string Variable = "ANALYTICS_PROGRAM";
 
-    /// <summary>What dotnet tool install has put beside the program.</summary>
+    /// <summary>True if dotnet tool install has installed the program, which puts a settings file beside it.</summary>
     public static bool IsInstalled { get; } = File.Exists(Path.Combine(AppContext.BaseDirectory, "DotnetToolSettings.xml"));
 
-    /// <summary>What is typed here: ./analytics in a clone.</summary>
+    /// <summary>The name that the user types, such as ./analytics in a clone.</summary>
     public static string Typed { get; } = Of(
         Environment.GetEnvironmentVariable(Variable), IsInstalled ? AppContext.BaseDirectory : null, Environment.GetEnvironmentVariable("PATH"));
 
-    /// <param name="script">As the script of a clone was called; null: it was not.</param>
-    /// <param name="tool">Where dotnet tool install has put the program; null: it did not. That of a single folder is called by dotnet.</param>
-    /// <param name="path">The folders whose programs are called by their names alone.</param>
+    /// <param name="script">The name by which the launcher script of a clone was called, or null if it was not used.</param>
+    /// <param name="tool">The folder in which dotnet tool install has put the program, or null if it is not installed. A local tool is run through
+    /// dotnet.</param>
+    /// <param name="path">The value of PATH.</param>
     internal static string Of(string? script, string? tool, string? path) =>
         string.IsNullOrEmpty(script) ? tool is null || tool.Split(Path.DirectorySeparatorChar).Contains(".store") ? Default : $"dotnet {Default}"
         : (path ?? "").Split(Path.PathSeparator).Contains(Path.GetDirectoryName(script)) ? Path.GetFileName(script)

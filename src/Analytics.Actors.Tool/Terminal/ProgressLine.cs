@@ -31,7 +31,7 @@ internal sealed class ProgressLine(TextWriter error, bool isRedrawn, TimeProvide
         }
     }
 
-    /// <summary>The work is done, or something else is to be written.</summary>
+    /// <summary>Clears the line. Call this when the work is done or before other output.</summary>
     public void Clear()
     {
         lock (gate)

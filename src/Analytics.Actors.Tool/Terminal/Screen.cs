@@ -10,29 +10,29 @@ internal static class Screen
     /// <summary>A readable width that fits every terminal.</summary>
     public const int DefaultWidth = 80;
 
-    /// <summary>Its columns; null: the output is no terminal, and lines may be as long as they have to be.</summary>
+    /// <summary>The terminal's width in columns, or null if the output is not a terminal and lines may have any length.</summary>
     public static int? Width => Console.IsOutputRedirected ? null : Size(() => Console.WindowWidth, DefaultWidth);
 
     public static int? Height => Console.IsOutputRedirected ? null : Size(() => Console.WindowHeight, 24);
 
-    /// <summary>Colours and pictures that are drawn again in place are for a terminal that can show them, and for people who want them.</summary>
+    /// <summary>True if the terminal supports colours and redrawing, and the user has not disabled them.</summary>
     public static bool IsLive { get; } =
         CanRedraw(!Console.IsOutputRedirected, Environment.GetEnvironmentVariable("TERM"), Environment.GetEnvironmentVariable("NO_COLOR"));
 
     internal static bool CanRedraw(bool isTerminal, string? term, string? noColor) => isTerminal && term is not "dumb" && string.IsNullOrEmpty(noColor);
 
-    /// <summary>How many columns a text takes: a Chinese character takes two.</summary>
+    /// <summary>Returns the display width of a text in columns. A Chinese character takes two.</summary>
     public static int Cells(string text) => Ascii.IsValid(text) ? text.Length : new Segment(text).CellCount();
 
     /// <summary>Wraps a line to the width, at word boundaries where possible. Continuation lines are indented.</summary>
     public static IEnumerable<string> Wrap(string line, int width, int indent = 0)
     {
-        // Room for one character, which may be two columns wide, stays in any case.
+        // Always leave space for one character, which may be two columns wide.
         var margin = new string(' ', Math.Min(indent, Math.Max(0, width - 2) / 2));
         while (Cells(line) > width)
         {
             var end = FittingLength(line, width);
-            // What stands before the first word is its indentation, and no place to break.
+            // Never break within the indentation before the first word.
             var start = line.Length - line.TrimStart(' ').Length;
             var space = line.LastIndexOf(' ', end, end - Math.Min(start, end));
             var cut = space > start ? space : end;
@@ -43,7 +43,9 @@ internal static class Screen
         yield return line;
     }
 
-    /// <summary>Each line of a text as <see cref="Wrap"/> has it, with what follows two further in than the line itself; null: as it is.</summary>
+    /// <summary>
+    /// Wraps each line of a text with <see cref="Wrap"/>, and indents continuation lines by two more columns. A null width leaves the text unchanged.
+    /// </summary>
     public static string Fit(string text, int? width) => width is not { } columns ? text
         : string.Join('\n', text.Split('\n').SelectMany(line => Wrap(line, columns, line.Length - line.TrimStart(' ').Length + 2)));
 
@@ -67,7 +69,7 @@ internal static class Screen
         return Math.Min(end, line.Length - 1);
     }
 
-    // A terminal without a size says 0, or fails.
+    // A terminal without a size reports 0 or throws.
     private static int Size(Func<int> ask, int usual)
     {
         try

@@ -33,7 +33,7 @@ internal sealed class AnalyzeScenario : IBenchScenario
         await node.ConsumeAllAsync(log, cancellation).ConfigureAwait(false);
         using var channel = GrpcChannel.ForAddress(node.GrpcAddress);
         var engine = new AnalyticsEngine.AnalyticsEngineClient(channel);
-        // One after the other, until what they run is compiled.
+        // Sequential warm-up calls, until the code path is JIT-compiled.
         var first = new AnalyzeRequest { Module = Echo.ModuleName, Station = Encoding.UTF8.GetString(workload.At(0).Key) };
         for (var number = 0; number < FirstCalls; number++) await engine.AnalyzeAsync(first, cancellationToken: cancellation).ConfigureAwait(false);
         await PaceAsync(engine, workload, SettleSeconds, cancellation).ConfigureAwait(false);
@@ -56,7 +56,7 @@ internal sealed class AnalyzeScenario : IBenchScenario
         ];
     }
 
-    // Each call begins when it is due, however long those before it take.
+    // Each call starts when it is due, regardless of how long earlier calls take.
     private static async Task<(IReadOnlyList<double> Beside, double PerSecond)> PaceAsync(
         AnalyticsEngine.AnalyticsEngineClient engine, ScaleWorkload workload, double seconds, CancellationToken cancellation)
     {

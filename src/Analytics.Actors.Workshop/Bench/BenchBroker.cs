@@ -24,7 +24,7 @@ internal sealed class BenchBroker : IAsyncDisposable
 
     public KafkaClientOptions Kafka => topics.Kafka;
 
-    /// <summary>Of each topic, and as many shards.</summary>
+    /// <summary>The partition count of each topic, which is also the shard count.</summary>
     public int Partitions { get; }
 
     public RawLoop Raw { get; }
@@ -40,7 +40,7 @@ internal sealed class BenchBroker : IAsyncDisposable
         ? new BenchBroker(new ExternalTopics(servers, progress.Report), isEmbedded: false, partitions)
         : new BenchBroker(await EmbeddedTopics.StartAsync(partitions, cancellation).ConfigureAwait(false), isEmbedded: true, partitions);
 
-    /// <summary>Where a key's records are: with its shard, as the topics have as many partitions as there are shards.</summary>
+    /// <summary>Returns the partition of a key. It matches the key's shard, because the topics have one partition per shard.</summary>
     public int PartitionOf(ReadOnlySpan<byte> key) => Murmur2.Partition(key, Partitions);
 
     /// <summary>Returns the ports on which the brokers serve clients.</summary>
@@ -50,7 +50,7 @@ internal sealed class BenchBroker : IAsyncDisposable
         return [.. admin.GetMetadata(TimeSpan.FromSeconds(60)).Brokers.Select(broker => broker.Port).Distinct()];
     }
 
-    /// <summary>Makes a topic.</summary>
+    /// <summary>Creates a topic.</summary>
     public async Task<IReadOnlyList<TopicPartition>> AddTopicAsync(string topic, CancellationToken cancellation)
     {
         await topics.CreateAsync(topic, Partitions, cancellation).ConfigureAwait(false);
@@ -58,20 +58,20 @@ internal sealed class BenchBroker : IAsyncDisposable
         return [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(name, partition))];
     }
 
-    /// <summary>The internal topics of a new group; the node of the one before has ended.</summary>
-    /// <param name="endNode">Ends the group's node, should it still run at the end.</param>
+    /// <summary>Creates the internal topics of a new group. The node of the previous group must have stopped.</summary>
+    /// <param name="endNode">Stops the group's node if it is still running at disposal.</param>
     public Task AddGroupAsync(string group, Func<Task> endNode, CancellationToken cancellation) =>
         topics.CreateGroupAsync(group, Partitions, endNode, cancellation);
 
-    /// <summary>A workload's pipeline with the names that its topics have here.</summary>
+    /// <summary>Rewrites a workload's pipeline with the topic names on these brokers.</summary>
     public string Translate(string pipeline) => BenchPipelines.Rename(pipeline, names);
 
-    /// <summary>The topic of a module's uploads.</summary>
+    /// <summary>Creates the output topic of a module.</summary>
     public Task<IReadOnlyList<TopicPartition>> AddOutputAsync(string module, CancellationToken cancellation) =>
         AddTopicAsync(BenchPipelines.OutputOf(module), cancellation);
 
-    /// <summary>Writes the log that runs will read, in batches as large as a fetch of a backlog is, and checks that all of it is there.</summary>
-    /// <param name="hasPart">Whether the record of a number says something of a station; null: all do.</param>
+    /// <summary>Writes the log that the runs read, in batches as large as the fetch of a backlog, and checks that the broker has all records.</summary>
+    /// <param name="hasPart">Returns whether the record with this number contains a station event. Null means that all records do.</param>
     public async Task<BenchLog> WriteAsync(Workload workload, long records, CancellationToken cancellation, Func<long, bool>? hasPart = null)
     {
         Dictionary<string, IReadOnlyList<TopicPartition>> partitions = [];

@@ -124,14 +124,14 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         IReadOnlyList<IBenchScenario> chosen, BenchOptions options, bool isJson, string? file, bool isChecked, TextWriter output, TextWriter error,
         CancellationToken cancellation)
     {
-        // Said once, and not by each scenario after its own patience.
+        // Check the brokers once, so that the scenarios do not each wait for their own timeout.
         if (options.BootstrapServers is { } servers && chosen.Any(scenario => scenario is not InProcessScenario))
             await BrokerCheck.RequireOpenAsync(servers, cancellation).ConfigureAwait(false);
         List<BenchFigure> figures = [];
         var failed = false;
         foreach (var scenario in chosen)
         {
-            // What is being done goes to stderr: stdout holds the figures alone.
+            // Progress goes to standard error, so that standard output holds only the results.
             var progress = new Progress(scenario.Name, error);
             try
             {
@@ -139,7 +139,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             }
             catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
             {
-                // What has been measured so far is still told.
+                // The results so far are still reported.
                 failed = true;
                 progress.Report("interrupted by a signal");
                 break;
@@ -166,7 +166,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             figure.IsMet switch { true => "yes", false => "no", null => "-" }, figure.Runs.ToString(CultureInfo.InvariantCulture),
         ]));
 
-    /// <summary>The figures, and nothing else: what programs read is not to change with what people see.</summary>
+    /// <summary>Formats only the results, so that the machine-readable output does not change with the table.</summary>
     internal static string Json(IReadOnlyList<BenchFigure> figures) => new JsonArray([.. figures.Select(figure => (JsonNode)new JsonObject
     {
         ["scenario"] = figure.Scenario,
@@ -178,7 +178,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         ["runs"] = figure.Runs,
     })]).ToJsonString(new JsonSerializerOptions { WriteIndented = true });
 
-    // Four digits are more than a benchmark knows.
+    // Five significant digits exceed the precision of a benchmark.
     private static double Rounded(double value) =>
         value == 0 || !double.IsFinite(value) ? 0 : double.Parse(value.ToString("G5", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
 

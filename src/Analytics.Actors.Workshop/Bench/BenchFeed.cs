@@ -16,7 +16,7 @@ internal sealed class BenchFeed(KafkaClientOptions kafka, params IReadOnlyList<(
     private readonly SemaphoreSlim room = new(UnderWayMax, UnderWayMax);
     private string? refused;
 
-    /// <param name="sent">Hears of the record's offset.</param>
+    /// <param name="sent">Receives the record's offset.</param>
     public async ValueTask SendAsync(TopicPartition partition, WorkloadRecord record, Action<long>? sent, CancellationToken cancellation)
     {
         if (!room.Wait(0, CancellationToken.None)) await room.WaitAsync(cancellation).ConfigureAwait(false);
@@ -28,20 +28,20 @@ internal sealed class BenchFeed(KafkaClientOptions kafka, params IReadOnlyList<(
         });
     }
 
-    /// <summary>Learns where these topics are: else the first records of each wait for up to a second.</summary>
+    /// <summary>Fetches the metadata of these topics. Otherwise, the first records of each topic wait for up to a second.</summary>
     public Task PrepareAsync(IEnumerable<string> topics) => producer.PrepareAsync(topics, Limit);
 
-    /// <summary>Sends a record now, however many are under way.</summary>
+    /// <summary>Sends a record immediately, regardless of how many are in flight.</summary>
     public void Send(TopicPartition partition, byte[] key, byte[] value) =>
         producer.Send(partition, key, value, [], DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), outcome =>
     {
         if (outcome.Result != SendResult.Sent) Volatile.Write(ref refused, outcome.Error);
     });
 
-    /// <summary>An open load: each record is sent when it is due, however long the ones before it take.</summary>
-    /// <param name="next">The next record and its partition; stamped with the time of its sending.</param>
-    /// <param name="sent">Hears where a record is, and when it was due (<see cref="Stopwatch.GetTimestamp"/>).</param>
-    /// <returns>How many were sent.</returns>
+    /// <summary>Generates an open-loop load. Each record is sent when it is due, regardless of how long earlier records take.</summary>
+    /// <param name="next">Returns the next record and its partition. The record is stamped with its send time.</param>
+    /// <param name="sent">Receives a record's partition, its offset and its due time (<see cref="Stopwatch.GetTimestamp"/>).</param>
+    /// <returns>The number of records sent.</returns>
     public async Task<long> PaceAsync(
         double perSecond, double seconds, Func<(TopicPartition Partition, WorkloadRecord Record)> next, Action<TopicPartition, long, long>? sent,
         CancellationToken cancellation)

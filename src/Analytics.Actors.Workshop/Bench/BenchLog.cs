@@ -21,8 +21,8 @@ internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<Wo
     /// <summary>The number of records that contain a station event.</summary>
     public long Events { get; private set; }
 
-    /// <summary>Takes the next record into account; its partition.</summary>
-    /// <param name="hasPart">It says something of a station.</param>
+    /// <summary>Adds the next record and returns its partition.</summary>
+    /// <param name="hasPart">True if the record contains a station event.</param>
     public TopicPartition Add(WorkloadRecord record, bool hasPart = true)
     {
         var partition = placeOf(record);
@@ -36,7 +36,7 @@ internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<Wo
         return partition;
     }
 
-    /// <summary>Compares what the shards say that they applied with what lies in the log; "" where it is the same.</summary>
+    /// <summary>Compares the shards' applied checksums with the log. Returns a description of the difference, or an empty string if they match.</summary>
     public string Difference(IEnumerable<AppliedChecksum> marks)
     {
         var applied = new Dictionary<TopicPartition, EventChecksum>();

@@ -39,14 +39,14 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
 
     public BenchProcess Process => process;
 
-    /// <summary>How many the last node has.</summary>
+    /// <summary>The shard count of the most recent node.</summary>
     public int Shards { get; private set; }
 
-    /// <summary>Where the node answers by gRPC.</summary>
+    /// <summary>The node's gRPC address.</summary>
     public Uri GrpcAddress { get; private set; } = new("http://127.0.0.1/");
 
-    /// <summary>Starts a node of a new group with an empty store; it is not waited for.</summary>
-    /// <param name="settings">Further members of its configuration.</param>
+    /// <summary>Starts a node of a new group with an empty store. Does not wait for its shards.</summary>
+    /// <param name="settings">Additional fields of the node's configuration.</param>
     public async Task StartAsync(BenchBroker broker, string pipeline, CancellationToken cancellation, JsonObject? settings = null)
     {
         var group = string.Create(CultureInfo.InvariantCulture, $"{broker.GroupPrefix}-{++groups}");
@@ -87,9 +87,9 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <summary>Restarts the last node with its existing store, after <see cref="StopAsync"/> or <see cref="KillAsync"/>.</summary>
     public Task RestartAsync(CancellationToken cancellation) => AwaitListeningAsync(BenchNodeCommand.Run + file, cancellation);
 
-    /// <summary>The same after <see cref="KillAsync"/>, as users start one: in a process of its own, which is the last.</summary>
+    /// <summary>Restarts the last node after <see cref="KillAsync"/> as users would, in a dedicated process. That process cannot run further nodes.</summary>
     /// <param name="program">See <see cref="BenchOptions.Program"/>.</param>
-    /// <returns>The time since its process was started.</returns>
+    /// <returns>A stopwatch that started with the process.</returns>
     public async Task<Stopwatch> StartProcessAsync(string? program, CancellationToken cancellation)
     {
         await process.KillAsync().ConfigureAwait(false);
@@ -152,7 +152,7 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         }
     }
 
-    /// <summary>Each record of the log was applied exactly once, and none was refused.</summary>
+    /// <summary>Checks that each record of the log was applied exactly once and that none was rejected.</summary>
     public async Task CheckAsync(BenchLog log, CancellationToken cancellation)
     {
         var marks = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false))!.AsArray().Select(mark => AppliedChecksum.Of(mark!));
@@ -185,7 +185,7 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <summary>Returns settings that keep all stations in memory when a shard has more than 10,000.</summary>
     public static JsonObject HighStationLimit() => new() { ["limits"] = new JsonObject { ["entities"] = 50_000 } };
 
-    /// <summary>What the node tells of itself; null while it does not answer.</summary>
+    /// <summary>Queries the node's API. Returns null while the node does not respond.</summary>
     /// <exception cref="BenchFailedException">The node's process has exited.</exception>
     public async Task<JsonNode?> GetAsync(string what, CancellationToken cancellation)
     {
@@ -201,7 +201,7 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         }
     }
 
-    /// <summary>Stops the node in order; the process stays, for the next one.</summary>
+    /// <summary>Stops the node gracefully. The process remains for the next node.</summary>
     public async Task StopAsync(CancellationToken cancellation)
     {
         await process.RequestAsync(
@@ -209,7 +209,7 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         hasNode = false;
     }
 
-    /// <summary>Ends the process as a crash does; the next node runs in a new one.</summary>
+    /// <summary>Kills the process to simulate a crash. The next node runs in a new process.</summary>
     public async Task KillAsync()
     {
         await process.KillAsync().ConfigureAwait(false);

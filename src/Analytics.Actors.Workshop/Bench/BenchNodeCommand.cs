@@ -17,7 +17,7 @@ internal static class BenchNodeCommand
 
     public static Command Command()
     {
-        // It always does; that it is said keeps Ctrl-C from it, as from every process that another one ends.
+        // The command always exits at the end of its input. The option makes it ignore Ctrl-C, like every process that its parent stops.
         var input = new Option<bool>(SelfLauncher.UntilInputEnds);
         var command = new Command(Name, "Run benchmark nodes one after another in this process.") { input };
         command.Hidden = true;
@@ -27,7 +27,7 @@ internal static class BenchNodeCommand
         return command;
     }
 
-    /// <param name="runNode">Runs one node by its options, until its input ends.</param>
+    /// <param name="runNode">Runs one node with the given configuration file until its input ends.</param>
     private static async Task<int> RunAsync(TextReader input, TextWriter output, Func<string, TextReader, Task<int>> runNode, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested && await Task.Run(input.ReadLine, stop).ConfigureAwait(false) is { } line)
@@ -35,7 +35,7 @@ internal static class BenchNodeCommand
             if (!line.StartsWith(Run, StringComparison.Ordinal)) continue;
             var code = await runNode(line[Run.Length..], new UntilStop(input, output)).ConfigureAwait(false);
             if (code != 0) return code;
-            // What the node held is gone before the next one begins.
+            // Free the node's memory before the next node starts.
             GCSettings.LargeObjectHeapCompactionMode = GCLargeObjectHeapCompactionMode.CompactOnce;
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, true, true);
             await output.WriteLineAsync($"{Stopped}{code}").ConfigureAwait(false);

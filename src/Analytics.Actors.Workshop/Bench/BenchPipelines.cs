@@ -12,7 +12,7 @@ internal static class BenchPipelines
         return root.ToJsonString();
     }
 
-    /// <summary>The same with other names of topics, wherever they stand; uploads go to the topic that stands for the module's usual one.</summary>
+    /// <summary>Renames topics everywhere in the pipeline. A module without an explicit output gets the replacement of its default output topic.</summary>
     public static string Rename(string pipeline, IReadOnlyDictionary<string, string> names) =>
         names.All(name => name.Key == name.Value) ? pipeline : Edit(pipeline, root =>
     {
@@ -24,14 +24,14 @@ internal static class BenchPipelines
         Rename(root, names);
     });
 
-    /// <summary>Where a module's uploads go unless it says otherwise.</summary>
+    /// <summary>Returns a module's default output topic.</summary>
     public static string OutputOf(string module) => $"MODULE-OUTPUT-{module.ToUpperInvariant()}";
 
     private static void Rename(JsonNode? node, IReadOnlyDictionary<string, string> names)
     {
         foreach (var (name, value) in node is JsonObject members ? members.ToList() : [])
         {
-            // Taken out and put back, so that the members keep their order.
+            // Every field is removed and added again, so that the fields keep their order.
             node!.AsObject().Remove(name);
             node.AsObject().Add(names.GetValueOrDefault(name, name), NameIn(value, names) ?? value);
             Rename(value, names);
@@ -47,7 +47,7 @@ internal static class BenchPipelines
     private static string? NameIn(JsonNode? node, IReadOnlyDictionary<string, string> names) =>
         node is JsonValue value && value.TryGetValue(out string? text) ? names.GetValueOrDefault(text) : null;
 
-    /// <summary>Each record of the topic has one module called, and each call makes one upload.</summary>
+    /// <summary>Adds a module that is called for each record of the topic and produces one upload per call.</summary>
     public static string WithEcho(string pipeline, string topic) => Edit(pipeline, root => root["modules"] = new JsonObject
     {
         [Echo.ModuleName] = new JsonObject { ["topics"] = new JsonArray(topic), ["onIncomplete"] = "wait" },

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class BenchProcess : IAsyncDisposable
 {
-    // Linux counts processor time of processes in hundredths of a second.
+    // Linux reports the CPU time of processes in hundredths of a second.
     private const double TicksPerSecond = 100;
 
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20), OutputLimit = TimeSpan.FromSeconds(2);
@@ -36,7 +36,7 @@ internal sealed class BenchProcess : IAsyncDisposable
 
     public static BenchProcess Start(string verb, params IEnumerable<string> arguments) => StartOf(null, verb, arguments);
 
-    /// <param name="program">Another one that has the verb; null: this one.</param>
+    /// <param name="program">Another program that has the command, or null for this program.</param>
     public static BenchProcess StartOf(string? program, string verb, params IEnumerable<string> arguments) => new(
         verb, program is null ? SelfLauncher.Of(typeof(BenchProcess).Assembly, arguments.Prepend(verb)) : SelfLauncher.At(program, arguments.Prepend(verb)));
 
@@ -77,7 +77,7 @@ internal sealed class BenchProcess : IAsyncDisposable
         throw Exited();
     }
 
-    /// <summary>Processor time so far, of all its threads.</summary>
+    /// <summary>Returns the total CPU time of all threads of the process.</summary>
     public double ProcessorSeconds()
     {
         if (!OperatingSystem.IsLinux())
@@ -112,20 +112,20 @@ internal sealed class BenchProcess : IAsyncDisposable
     /// <summary>Returns the CPU time of the process or thread that a folder of /proc describes.</summary>
     public static double ProcessorSecondsOf(string folder)
     {
-        // After the name, which may hold anything: state is the third field, utime and stime the 14th and 15th.
+        // Parse after the name, which may contain any character. The state is the third field, and utime and stime are the 14th and 15th.
         var text = File.ReadAllText($"{folder}/stat");
         var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
         return (long.Parse(fields[11], CultureInfo.InvariantCulture) + long.Parse(fields[12], CultureInfo.InvariantCulture)) / TicksPerSecond;
     }
 
-    /// <summary>Memory of the process that is in use now.</summary>
+    /// <summary>Returns the current resident memory of the process.</summary>
     public long ResidentBytes()
     {
         process.Refresh();
         return process.WorkingSet64;
     }
 
-    /// <summary>Kills it, as by kill -9.</summary>
+    /// <summary>Kills the process with SIGKILL.</summary>
     public async Task KillAsync()
     {
         process.Kill(entireProcessTree: true);

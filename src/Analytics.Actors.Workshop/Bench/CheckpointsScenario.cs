@@ -42,7 +42,7 @@ internal sealed class CheckpointsScenario : IBenchScenario
         [
             .. sizes.Select(
                 size => Medians.Figure(Name, Variant(size), costs[size], "us/record", costs[sizes[0]], size == Sizes[^1] ? BenchGoal.RatioAtMost(Goal) : null)),
-            // One process runs all the nodes: what it holds for the largest says nothing of the others.
+            // One process runs all nodes, so its memory usage is meaningful only for the largest size.
             Medians.Figure(Name, $"{Variant(sizes[^1])}, memory", memory[sizes[^1]], "MB"),
         ];
     }
@@ -65,7 +65,7 @@ internal sealed class CheckpointsScenario : IBenchScenario
             return (log.Add(record), record);
         }
 
-        // As nodes do: a little patience makes batches of what goes to one partition.
+        // As in a node, a short linger batches the records of each partition.
         using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "5"));
         await feed.PaceAsync(PerSecond, Math.Min(SettleSeconds, seconds), Next, null, cancellation).ConfigureAwait(false);
         var first = await node.PollAsync(cancellation).ConfigureAwait(false);

@@ -18,7 +18,7 @@ internal sealed class ExternalTopics : IBenchTopics
     private TemporaryTopics? ofGroup;
     private Func<Task>? endNode;
 
-    /// <param name="left">Hears of what could not be deleted.</param>
+    /// <param name="left">Receives a message about anything that could not be deleted.</param>
     public ExternalTopics(string bootstrapServers, Action<string> left)
     {
         this.left = left;
@@ -59,7 +59,7 @@ internal sealed class ExternalTopics : IBenchTopics
         await topics.DisposeAsync().ConfigureAwait(false);
     }
 
-    // A node that still ran would have the brokers make its topics again.
+    // Stop the node first, because a running node would make the brokers create its topics again.
     private async Task EndGroupAsync()
     {
         if (endNode is not null) await endNode().ConfigureAwait(false);

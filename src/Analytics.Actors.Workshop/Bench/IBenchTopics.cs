@@ -5,13 +5,13 @@ namespace Analytics.Actors.Workshop.Bench;
 /// <summary>Creates the topics of a benchmark on an embedded broker or on the user's brokers. Disposing it removes what it created.</summary>
 internal interface IBenchTopics : IAsyncDisposable
 {
-    /// <summary>What the node under test is told of the brokers, and every other client too.</summary>
+    /// <summary>The Kafka options of the node under test and of all other clients.</summary>
     KafkaClientOptions Kafka { get; }
 
     /// <summary>The prefix of the nodes' group names.</summary>
     string GroupPrefix { get; }
 
-    /// <summary>A topic's name at the brokers, by the one that workloads know.</summary>
+    /// <summary>Returns the name on the brokers for a topic name that workloads use.</summary>
     string NameOf(string topic);
 
     /// <summary>Creates an empty topic. The name is the one that the workloads use.</summary>

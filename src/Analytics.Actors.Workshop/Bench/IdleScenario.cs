@@ -16,8 +16,8 @@ internal sealed class IdleScenario : IBenchScenario
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100), StartTimeout = TimeSpan.FromSeconds(90),
         Settled = TimeSpan.FromSeconds(120);
 
-    // A fetch that finds nothing waits as long as the client library has it by default, and heartbeats are as far apart as the product has
-    // them, and not the shorter ones that keep an embedded broker's rebalances short: else this would measure how often one asks it.
+    // Use the client library's default fetch wait and the product's heartbeat interval, and not the shorter values that speed up an embedded broker's
+    // rebalances. Otherwise, the scenario would measure how often the broker is polled.
     private static readonly string[] ForEmbeddedBrokers = ["fetch.wait.max.ms", "heartbeat.interval.ms"];
 
     public string Name => "idle";
@@ -36,7 +36,7 @@ internal sealed class IdleScenario : IBenchScenario
         await node.ConsumeAllAsync(log, cancellation).ConfigureAwait(false);
         await node.StopAsync(cancellation).ConfigureAwait(false);
 
-        // A process that has done nothing but start: every station is a row.
+        // Measure a freshly started process, in which all stations are only in the store.
         await node.KillAsync().ConfigureAwait(false);
         await node.RestartAsync(cancellation).ConfigureAwait(false);
         await AwaitShardsAsync(node, stations, cancellation).ConfigureAwait(false);

@@ -11,8 +11,8 @@ internal sealed class KeyingComparison
     private readonly List<RawOutcome> consume = [], forward = [];
     private readonly List<NodeOutcome> keyed = [], unkeyed = [];
 
-    /// <param name="read">A node of this pipeline reads the log.</param>
-    /// <param name="uncounted">What the first so many records take does not count.</param>
+    /// <param name="read">Runs a node with the given pipeline that consumes the log.</param>
+    /// <param name="uncounted">The number of initial records to exclude from the measurement.</param>
     public static async Task<KeyingComparison> MeasureAsync(
         BenchOptions options, IBenchProgress progress, BenchBroker broker, BenchLog log, Func<bool, string> pipeline, Func<string, Task<NodeOutcome>> read,
         int uncounted,

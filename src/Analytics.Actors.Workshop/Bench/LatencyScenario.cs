@@ -22,7 +22,7 @@ internal sealed class LatencyScenario : IBenchScenario
     private const double DefaultSeconds = 15, IntervalSeconds = 5, SettleSeconds = 2, Share = 0.2, LeastPerSecond = 100, MostPerSecond = 3_000;
     private const double GoalMs = 30, GoalPerSecond = 60_000, GoalMicroseconds = 20;
 
-    // What a record waits in the feed counts as latency. Kafka's own default.
+    // The time that a record waits in the feed counts as latency. This is Kafka's default linger.
     private static readonly (string, string) Linger = ("linger.ms", "5");
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
     private static readonly (string Name, double Share)[] Quantiles = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999)];
@@ -110,7 +110,7 @@ internal sealed class LatencyScenario : IBenchScenario
         raw.AddRange(await RawAsync(broker, workload, perSecond, seconds, cancellation).ConfigureAwait(false));
     }
 
-    /// <summary>The quantiles of all that were due.</summary>
+    /// <summary>Returns the quantiles of the latencies.</summary>
     private static Dictionary<string, double> AtQuantiles(IEnumerable<double> milliseconds)
     {
         var sorted = milliseconds.Order().ToList();
@@ -118,7 +118,7 @@ internal sealed class LatencyScenario : IBenchScenario
             quantile => quantile.Name, quantile => sorted[Math.Clamp((int)Math.Ceiling(quantile.Share * sorted.Count) - 1, 0, sorted.Count - 1)]);
     }
 
-    // Records that wait, as fast as they go.
+    // Measures a backlog at maximum speed.
     private static async Task<(double PerSecond, double Microseconds)> MaximumAsync(
         BenchNode node, bool isKeyed, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -131,7 +131,7 @@ internal sealed class LatencyScenario : IBenchScenario
         return (number / Stopwatch.GetElapsedTime(setup.Arrivals.FirstAt, setup.Arrivals.LastAt).TotalSeconds, processorSeconds * 1e6 / number);
     }
 
-    // The node's way through the brokers, from the source to the uploads, with nothing done between.
+    // The baseline takes the node's path through the brokers, from the source to the uploads, without any processing.
     private static async Task<IReadOnlyList<double>> RawAsync(
         BenchBroker broker, Workload workload, double perSecond, double seconds, CancellationToken cancellation)
     {
@@ -166,7 +166,7 @@ internal sealed class LatencyScenario : IBenchScenario
         return arrivals.Milliseconds();
     }
 
-    // About what an upload of a small record is.
+    // About the size of the upload for a small record.
     private static readonly byte[] Passed = new byte[200];
 
     /// <summary>A broker with records, a node that consumes them, and a consumer of the node's uploads.</summary>
@@ -277,7 +277,7 @@ internal sealed class LatencyScenario : IBenchScenario
             }
         }
 
-        /// <summary>From when each was due until it arrived.</summary>
+        /// <summary>Returns each record's latency, from its due time to the arrival of its result.</summary>
         public IReadOnlyList<double> Milliseconds()
         {
             lock (gate) return [.. dueAt.Select(due => Stopwatch.GetElapsedTime(due.Value, arrivedAt[due.Key]).TotalMilliseconds)];

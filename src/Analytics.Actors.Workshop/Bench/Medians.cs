@@ -13,12 +13,12 @@ internal static class Medians
             : (sorted[(sorted.Count / 2) - 1] + sorted[sorted.Count / 2]) / 2;
     }
 
-    /// <summary>A figure held against a limit that was measured beside it, run by run.</summary>
+    /// <summary>Creates a result with a baseline that was measured in the same runs. The ratio is computed per run.</summary>
     public static BenchFigure Figure(
         string scenario, string variant, IReadOnlyList<double> values, string unit, IReadOnlyList<double> limits, BenchGoal? goal = null) => new(
         scenario, variant, Of(values), unit, Of(limits), Of(values.Zip(limits, (value, limit) => value / limit)), values.Count) { Goal = goal };
 
-    /// <summary>A figure alone.</summary>
+    /// <summary>Creates a result without a baseline.</summary>
     public static BenchFigure Figure(string scenario, string variant, IReadOnlyList<double> values, string unit, BenchGoal? goal = null) =>
         new(scenario, variant, Of(values), unit, null, null, values.Count) { Goal = goal };
 }

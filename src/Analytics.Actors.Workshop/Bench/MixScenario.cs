@@ -8,7 +8,7 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class MixScenario : IBenchScenario
 {
-    // As many as fit: the fullest of 64 partitions holds half as much again as the mean.
+    // The most records that the embedded broker retains, given that the fullest of 64 partitions holds 1.5 times the mean.
     private const int DefaultRecords = 600_000, DefaultStations = 1_000;
     private const double KeyedGoal = 0.8, NotKeyedGoal = 0.8, OfConsumeGoal = 0.7;
 
@@ -20,7 +20,7 @@ internal sealed class MixScenario : IBenchScenario
     {
         var records = options.Records ?? DefaultRecords;
         var stations = options.Stations ?? DefaultStations;
-        // Shards are still being taken over and stations made meanwhile, and a loop waits for its first fetches.
+        // The first records are not measured. The node is still taking over shards and creating stations, and the baseline waits for its first fetches.
         var uncounted = records / 5;
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         var pace = new MixWorkload(stations, new WorkloadOptions { StartMs = 0 });

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class PushesScenario : IBenchScenario
 {
-    // As many as fit: the fullest of 64 partitions holds half as much again as the mean.
+    // The most records that the embedded broker retains, given that the fullest of 64 partitions holds 1.5 times the mean.
     private const int DefaultRecords = 2_400, DefaultStations = 1_200;
 
     public string Name => "pushes";

@@ -64,7 +64,7 @@ internal sealed class PythonScenario : IBenchScenario
         }
     }
 
-    // From the first fifth of the uploads to the last one.
+    // Measures from the end of the first fifth of the uploads to the last upload.
     private static async Task<double> RateAsync(
         BenchNode node, BenchBroker broker, BenchLog log, string pipeline, string folder, CancellationToken cancellation)
     {
@@ -85,7 +85,7 @@ internal sealed class PythonScenario : IBenchScenario
         return (last.Uploads - first.Uploads) / Stopwatch.GetElapsedTime(first.At, last.At).TotalSeconds;
     }
 
-    // One call after the other, without a node around it.
+    // Measures sequential calls without a node.
     private static async Task<double> SingleAsync(string folder, EchoWorkload workload, CancellationToken cancellation)
     {
         var pipeline = Path.Combine(folder, "pipeline.json");

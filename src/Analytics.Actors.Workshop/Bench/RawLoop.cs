@@ -14,16 +14,16 @@ internal readonly record struct RawOutcome(long Records, double Seconds, double 
 /// Baseline loops that use only the Kafka client library and read only the bytes of each record. Benchmarks compare the node with them. The loops
 /// keep no state and give no delivery guarantee.
 /// </summary>
-/// <param name="isEmbedded">True for an embedded broker. It answers an empty fetch only after the full wait time, so the wait is shortened.</param>
+/// <param name="isEmbedded">True for an embedded broker. It responds to an empty fetch only after the full wait time, so the wait is shortened.</param>
 internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
 {
-    // A consumer may run ahead of the other end of its hop by so many records: the embedded broker forgets old ones.
+    // The source consumer may be at most this many records ahead of the second consumer, because the embedded broker discards old records.
     private const long AheadMax = 200_000;
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>Reads so many records of these partitions from their beginnings, one <c>Consume</c> after the other.</summary>
-    /// <param name="uncounted">What the first so many records take does not count.</param>
+    /// <summary>Reads this many records from the beginning of these partitions, with one <c>Consume</c> call per record.</summary>
+    /// <param name="uncounted">The number of initial records to exclude from the measurement.</param>
     /// <param name="read">Receives the value of each record.</param>
     public RawOutcome Consume(
         IReadOnlyList<CorePartition> partitions, long records, CancellationToken cancellation, long uncounted = 0, Action<byte[]?>? read = null)
@@ -44,10 +44,10 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
     }
 
     /// <summary>
-    /// Reads the records, sends each on to the partition of <paramref name="hop"/> that its key belongs to, with delivery reports, and
-    /// reads them there again on a thread of its own; done when the last one has arrived there and every report is good.
+    /// Reads the records, produces each to its key's partition of <paramref name="hop"/> with delivery reports, and consumes them from there on another
+    /// thread. Returns when the last record has arrived and all deliveries have succeeded.
     /// </summary>
-    /// <param name="hop">Partitions of one topic; what they hold already is left alone.</param>
+    /// <param name="hop">The partitions of one topic. Their existing records are ignored.</param>
     public RawOutcome ConsumeProduceConsume(
         IReadOnlyList<CorePartition> partitions, IReadOnlyList<CorePartition> hop, Func<byte[], int> partitionOf, long records, CancellationToken cancellation)
     {
@@ -109,7 +109,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
         return outcome;
     }
 
-    /// <summary>How many records the partitions hold, where none of them has lost its first ones.</summary>
+    /// <summary>Returns the number of records in the partitions, none of which may have been trimmed.</summary>
     /// <exception cref="InvalidOperationException">A partition has been trimmed.</exception>
     public long Count(IReadOnlyList<CorePartition> partitions)
     {
@@ -127,10 +127,10 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
     }
 
     /// <summary>
-    /// Reads what is written to these partitions from now on, until it is cancelled: where each record is, its key, and the moment of its
-    /// arrival (<see cref="Stopwatch.GetTimestamp"/>).
+    /// Reads new records of these partitions until cancellation. Reports each record's partition, offset, key and arrival time
+    /// (<see cref="Stopwatch.GetTimestamp"/>).
     /// </summary>
-    /// <returns>Is there once reading has begun: a task of the reading, which ends in order when it is cancelled.</returns>
+    /// <returns>A task that completes when reading has begun. Its result is the reading task, which ends gracefully on cancellation.</returns>
     public async Task<Task> WatchAsync(
         IReadOnlyList<CorePartition> partitions, Action<CorePartition, long, byte[]?, long> arrived, CancellationToken cancellation)
     {
@@ -153,7 +153,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
         return reading;
     }
 
-    // So that looking brokers up is over when the time begins to count; fetching is not.
+    // Completes the broker lookup before the measurement starts. Fetching is still measured.
     private static void Connect(IConsumer<byte[]?, byte[]?> consumer, IReadOnlyList<CorePartition> partitions)
     {
         foreach (var topic in partitions.DistinctBy(partition => partition.Topic)) consumer.QueryWatermarkOffsets(topic.ToClient(), MaxWait);
@@ -198,7 +198,7 @@ internal sealed class RawLoop(string bootstrapServers, bool isEmbedded)
             GroupId = "raw",
             EnableAutoCommit = false,
             AutoOffsetReset = AutoOffsetReset.Earliest,
-            // Many records are fetched ahead: where its queue is full, the client rests for a second.
+            // Prefetch many records, because the client pauses for a second when its queue is full.
             QueuedMinMessages = 10_000_000,
             QueuedMaxMessagesKbytes = 65_536,
         };

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class RestartScenario : IBenchScenario
 {
-    // Of the program as it is installed.
+    // The goal applies to the installed program.
     private const double GoalSeconds = 1.2;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20), StartTimeout = TimeSpan.FromSeconds(120);
@@ -62,13 +62,14 @@ internal sealed class RestartScenario : IBenchScenario
         await using var node = new BenchNode();
         await node.StartAsync(broker, workload.Pipeline(keyed: true), cancellation, BenchNode.HighStationLimit()).ConfigureAwait(false);
         await node.ConsumeAllAsync(log, cancellation).ConfigureAwait(false);
-        // After a stop in order all that was read is in a checkpoint, however long a million stations take: what the node applies afterwards is new.
+        // After a graceful stop, all consumed records are in a checkpoint, however long a million stations take. Anything that the node applies afterwards
+        // is new.
         await node.StopAsync(cancellation).ConfigureAwait(false);
         await node.RestartAsync(cancellation).ConfigureAwait(false);
         await node.AwaitShardsAsync(cancellation).ConfigureAwait(false);
         await node.KillAsync().ConfigureAwait(false);
 
-        // One more record in every partition that has any: they wait for the node.
+        // Produce one more record to every non-empty partition. These records wait for the node.
         HashSet<int> shards = [];
         using (var feed = new BenchFeed(broker.Kafka))
         {

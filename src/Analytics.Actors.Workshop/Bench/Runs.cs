@@ -6,13 +6,13 @@ namespace Analytics.Actors.Workshop.Bench;
 /// <summary>Executes single runs of the baseline loops and of the node, and derives rates from their measurements.</summary>
 internal static class Runs
 {
-    // A loop alone is over in half a second: several passes make one run.
+    // A single pass takes only half a second, so a run consists of several.
     private const int Passes = 3;
 
     public static Task<RawOutcome> RawAsync(Func<RawOutcome> loop) => Task.Factory.StartNew(
         () =>
         {
-            // It has a heap of its own, as far as that goes.
+            // Start with a clean heap, as far as possible.
             GC.Collect();
             var sum = default(RawOutcome);
             for (var pass = 0; pass < Passes; pass++)
@@ -26,9 +26,9 @@ internal static class Runs
         },
         CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>A node of a new group reads the whole log, and stops.</summary>
-    /// <param name="uncounted">What the first so many parts take does not count.</param>
-    /// <param name="uploads">It stops when it has sent so many.</param>
+    /// <summary>Runs a node of a new group until it has consumed the whole log, and then stops it.</summary>
+    /// <param name="uncounted">The number of initial station events to exclude from the measurement.</param>
+    /// <param name="uploads">The number of uploads to wait for before the node stops.</param>
     public static async Task<NodeOutcome> NodeAsync(
         BenchNode node, BenchBroker broker, string pipeline, BenchLog log, CancellationToken cancellation, long uncounted = 0, long uploads = 0,
         JsonObject? settings = null)
@@ -40,11 +40,11 @@ internal static class Runs
         return outcome;
     }
 
-    /// <summary>What a run is called.</summary>
+    /// <summary>Returns the label of a run.</summary>
     public static string Label(int run, BenchOptions options) =>
         run <= 0 ? "warm-up" : string.Create(CultureInfo.InvariantCulture, $"run {run} of {options.Runs}");
 
-    /// <summary>Numbers of stations, up to the largest that is asked for.</summary>
+    /// <summary>Returns the station counts up to the requested maximum.</summary>
     public static IReadOnlyList<int> Sizes(IReadOnlyList<int> sizes, BenchOptions options) =>
         options.Stations is not { } most ? sizes : sizes.Any(size => size <= most) ? [.. sizes.Where(size => size <= most)] : [most];
 

@@ -35,7 +35,7 @@ internal sealed class ShuffleScenario : IBenchScenario
         for (var run = options.FirstRun; run <= options.Runs; run++)
         {
             var raw = await Runs.RawAsync(() => broker.Raw.Consume(log.Partitions, log.Records, cancellation, uncounted: stations)).ConfigureAwait(false);
-            // The default of 10,000 stations a shard would have some of them leave memory.
+            // The default limit of 10,000 stations per shard would evict some of them from memory.
             var outcome = await Runs.NodeAsync(
                 node, broker, workload.Pipeline(keyed: true), log, cancellation, stations, outputs, BenchNode.HighStationLimit()).ConfigureAwait(false);
             progress.Report(string.Create(

@@ -26,7 +26,7 @@ internal sealed class Uc2Scenario : IBenchScenario
         progress.Report($"producing {records:#,0} records for {stations:#,0} sensors");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);
         await broker.AddOutputAsync(Uc2Workload.Module, cancellation).ConfigureAwait(false);
-        // The minute that a sensor's last value falls into is not over.
+        // The minute that contains a sensor's last value does not close.
         var minutes = Enumerable.Range(0, stations).Sum(
             station => (workload.At(records - stations + station).TimestampMs / MinuteMs) - (workload.At(station).TimestampMs / MinuteMs));
         List<RawOutcome> raws = [];

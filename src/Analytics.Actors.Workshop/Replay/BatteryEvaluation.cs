@@ -50,7 +50,7 @@ internal static class BatteryEvaluation
 
     internal static double Price(int hour) => hour is >= 23 or < 7 ? Lowest : hour is >= 17 and < 21 ? Highest : Other;
 
-    // What the station's load costs, what the plans saved of it, and what could be saved at most.
+    // Returns the cost of the station's load, the saving of the plans, and the maximum possible saving.
     private static async Task<(double Without, double ByPlan, double Perfect)> EvaluateAsync(
         StudiedModule planner, MelbourneLoad data, int station, JsonNode battery, Action planned, CancellationToken cancellation)
     {
@@ -62,7 +62,7 @@ internal static class BatteryEvaluation
             var (price, kwh) = (Price(data.Times[hour].Hour), load[hour]);
             without += price * kwh;
             var result = await planner.CallAsync(Input(data, station, hour, 100 * stored / capacity), cancellation).ConfigureAwait(false);
-            // The plan's own rules, for its first hour.
+            // Apply the plan's own rules for its first hour.
             var chargeTo = result["chargeToSocPercent"]![0]!.GetValue<double>() / 100 * capacity;
             var dischargeTo = result["dischargeToSocPercent"]![0]!.GetValue<double>() / 100 * capacity;
             var charged = stored < chargeTo ? Math.Min(power, (chargeTo - stored) / Efficiency) : 0;
@@ -77,7 +77,7 @@ internal static class BatteryEvaluation
         return (without, without - cost + (stored * Left), PerfectBattery.Saving(load.AsSpan(data.FirstTestHour), prices, capacity, power, Efficiency, Left));
     }
 
-    // What a station's windows hold when the hour begins.
+    // Builds the contents of a station's windows at the start of the hour.
     private static ModuleInput Input(MelbourneLoad data, int station, int hour, double socPercent)
     {
         var forecast = data.Forecast(station, hour);
@@ -90,7 +90,7 @@ internal static class BatteryEvaluation
         return data.Input(station, hour, fragments);
     }
 
-    /// <summary>The assumed tariff, with the service fees that are in it already; the codes' meanings are those that modules assume.</summary>
+    /// <summary>Adds the assumed tariff to an object that may already contain service fees. The codes have the meanings that the modules assume.</summary>
     internal static ColumnsFragment TariffOf(JsonObject fees)
     {
         fees["feeNo"] = new JsonArray(

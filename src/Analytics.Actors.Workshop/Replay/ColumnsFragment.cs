@@ -22,7 +22,7 @@ internal sealed class ColumnsFragment : InputFragment
         return this;
     }
 
-    /// <summary>One member that is neither.</summary>
+    /// <summary>Creates a fragment with one field of arbitrary JSON.</summary>
     public static ColumnsFragment OfJson(string name, string json)
     {
         var fragment = new ColumnsFragment();

@@ -16,7 +16,7 @@ internal static class CustomerEvaluation
 
     private static readonly DateTime From = new(2019, 9, 1);
 
-    // As the module has them.
+    // The same class boundaries as in the module.
     private static readonly double[] Hours = [0.25, 0.5, 1, 2, 4, 8], Kwh = [2, 5, 10, 20, 40];
 
     private static readonly string[] Forecasts = ["byStartHour", "byHours", "byKwh"];
@@ -26,7 +26,7 @@ internal static class CustomerEvaluation
     public static async Task<StudyTable> RunAsync(StudyRequest request, CancellationToken cancellation)
     {
         var stations = MeasuredSession.Boulder(request.Data).Concat(MeasuredSession.Epfl(request.Data))
-            // A car that stays for longer than a week is none for the module either.
+            // The module also ignores sessions that last longer than a week.
             .Where(session => (session.End - session.Start).TotalDays <= 7).GroupBy(session => session.Station)
             .Select(sessions => sessions.OrderBy(session => session.End).ToList()).ToList();
         await using var module = new StudiedModule(request.Pipeline, ModuleName);
@@ -50,14 +50,14 @@ internal static class CustomerEvaluation
             [.. judged.Select(station => station with { Values = [station.Values[0], station.Values[0] < station.Values[^1] ? 1 : 0] })]);
     }
 
-    // The mean of each method over the station's months; empty where none counts.
+    // Returns each method's mean error over the station's months, or an empty list if no month qualifies.
     private static async Task<IReadOnlyList<double>> ErrorsAsync(
         StudiedModule module, List<MeasuredSession> sessions, CancellationToken cancellation)
     {
         var months = sessions.ToLookup(session => MonthOf(session.End));
         var errors = new List<double[]>();
         JsonObject? last = null;
-        // A month in which the data, or the station, end is none.
+        // Skip the incomplete month in which the data or the station's sessions end.
         for (var month = MonthOf(sessions[0].End); month.AddMonths(1).AddDays(-5) <= sessions[^1].End; month = month.AddMonths(1))
         {
             if (last?["forecast"] is { } forecast && month >= From && month >= MonthOf(sessions[0].End).AddMonths(MonthsBefore)
@@ -90,7 +90,7 @@ internal static class CustomerEvaluation
         ["chargedEnergy"] = session.Kwh,
     };
 
-    // How many sessions began in each hour, lasted for each class of length, took each class of energy: one behind the other.
+    // Concatenates three histograms of the sessions: by start hour, by duration class and by energy class.
     private static double[] Tables(IEnumerable<MeasuredSession> sessions)
     {
         var table = new double[24 + Hours.Length + 1 + Kwh.Length + 1];

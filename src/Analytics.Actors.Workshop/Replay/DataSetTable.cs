@@ -46,19 +46,19 @@ internal sealed partial class DataSetTable
         ? index
         : throw new BadArgumentsException($"{path} has no column \"{name}\". Available columns: {string.Join(", ", Header)}.");
 
-    /// <summary>All lines after the header, one at a time.</summary>
+    /// <summary>Enumerates all rows after the header.</summary>
     public IEnumerable<string[]> Rows()
     {
         foreach (var (line, _, values, _) in Records().Skip(1))
         {
             if (values.Length != Header.Count)
                 throw new BadArgumentsException($"{path}: line {line} has {values.Length} values, but the header has {Header.Count}.");
-            // Joined files bring their header again.
+            // Concatenated files repeat their header.
             if (values[0] != Header[0] || !values.SequenceEqual(Header)) yield return values;
         }
     }
 
-    /// <summary>A wall clock time as the files write it; Boulder's zone is wrong (its times are local) and ignored.</summary>
+    /// <summary>Parses a wall-clock time as the files write it. The time zone is ignored, because Boulder's is wrong: its times are local.</summary>
     public DateTime Time(string text) =>
         DateTime.TryParseExact(
             text.Length > 19 ? text[..19] : text, ["yyyy-MM-dd HH:mm:ss", "yyyy/MM/dd HH:mm:ss", "yyyy-MM-dd HH:mm"],
@@ -66,7 +66,7 @@ internal sealed partial class DataSetTable
             ? time
             : throw new BadArgumentsException($"{path}: \"{text}\" is not a valid time. Expected yyyy-MM-dd HH:mm:ss.");
 
-    /// <summary>The text itself, where it may stand in JSON as a number.</summary>
+    /// <summary>Returns the text unchanged if it is a valid JSON number, and throws otherwise.</summary>
     public string Number(string text) =>
         JsonNumber().IsMatch(text) ? text : throw new BadArgumentsException($"{path}: \"{text}\" is not a number.");
 

@@ -28,10 +28,10 @@ internal static class DayPage
         </style>
         """;
 
-    /// <param name="title">Of the page.</param>
-    /// <param name="says">Paragraphs above the charts.</param>
+    /// <param name="title">The page title.</param>
+    /// <param name="says">The paragraphs above the charts.</param>
     /// <param name="from">The first hour.</param>
-    /// <param name="charts">Each with its title, and lines of one unit.</param>
+    /// <param name="charts">The charts, each with a title and lines of one unit.</param>
     public static string Write(string title, IEnumerable<string> says, DateTime from, IReadOnlyList<(string Title, DayLine[] Lines)> charts)
     {
         var page = new StringBuilder(Head);
@@ -50,7 +50,7 @@ internal static class DayPage
         return page.Append("</table></details></html>\n").ToString();
     }
 
-    /// <summary>A member of a result that lists a value an hour, beside the member that lists their times.</summary>
+    /// <summary>Creates a line from a result field with hourly values and the field that lists their times.</summary>
     public static DayLine Line(string name, JsonElement result, string values, string times) => new(
         name,
         result.GetProperty(times).EnumerateArray().Zip(result.GetProperty(values).EnumerateArray())
@@ -73,7 +73,7 @@ internal static class DayPage
             if (hour.Hour % 3 == 0) page.Append(CultureInfo.InvariantCulture, $"<text x=\"{X(hour):0.0}\" y=\"{Height - 4}\">{hour:HH:mm}</text>");
         foreach (var (line, colour) in lines.Zip(Colours))
         {
-            // Each value holds for its hour.
+            // Each value is drawn as a step that lasts for its hour.
             var steps = line.Values.Where(value => value.Key >= from && value.Key < from.AddHours(Hours)).OrderBy(value => value.Key)
                 .Select((value, at) => string.Create(
                     CultureInfo.InvariantCulture, $"{(at == 0 ? 'M' : 'L')}{X(value.Key):0.0} {Y(value.Value):0.0}H{X(value.Key.AddHours(1)):0.0}"));

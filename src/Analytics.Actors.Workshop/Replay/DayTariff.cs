@@ -37,7 +37,7 @@ internal static class DayTariff
         }
     }
 
-    /// <summary>Groups of the day's prices, the dearest first.</summary>
+    /// <summary>Groups the day's prices, with the most expensive group first.</summary>
     internal static List<(string Price, decimal Lowest)> Group(IReadOnlyList<string> hourly)
     {
         var sorted = hourly.OrderBy(Value).ToList();

@@ -40,12 +40,12 @@ internal static class ForecastEvaluation
             },
         };
 
-        // A station without a value is left out.
+        // Stations without a value are excluded.
         double Mean(int method, int column) =>
             stations.Select(one => one.Rows[method].Values[column]).Where(double.IsFinite).DefaultIfEmpty(double.NaN).Average();
     }
 
-    // A row for each method, what it forecast, and what came.
+    // Returns a row and the forecast energy for each method, and the actual energy.
     private static (List<StudyRow> Rows, double[] ForecastKwh, double Kwh) Evaluate(MelbourneLoad data, int station)
     {
         var (times, load, firstTestHour) = (data.Times, data.Load[station], data.FirstTestHour);
@@ -53,7 +53,7 @@ internal static class ForecastEvaluation
         var forecastKwh = new double[Methods.Length];
         double energy = 0;
         var hours = 0;
-        // Hours of the first test day before the test begins are forecast with it, but do not count.
+        // The forecast for the first test day includes hours before the test period. Those hours do not count.
         for (var origin = 0; origin + Day <= times.Count; origin++)
         {
             if (times[origin].Hour != 0 || origin < WindowHours || origin + Day <= firstTestHour) continue;

@@ -22,7 +22,7 @@ internal static class HealthEvaluation
     private static readonly DateTime From = new(2019, 9, 1);
     private static readonly double[] Losses = [0.1, 0.2, 0.3], Failures = [0.2, 0.4];
 
-    // What one would do without the module: the last 5 days beside the 30 before them.
+    // The baselines compare the last 5 days with the preceding 30 days.
     private static readonly Func<IEnumerable<double>, double>[] Simple = [Enumerable.Max, Enumerable.Average];
 
     private static readonly string[] Methods =
@@ -63,7 +63,7 @@ internal static class HealthEvaluation
             }
         }
 
-        // A row for each method, a column for each strength of wear.
+        // One row per method, and one column per degree of wear.
         var found = Methods.Select(_ => new List<double>()).ToArray();
         var daysToFind = new List<double>();
         foreach (var loss in Losses)
@@ -112,11 +112,11 @@ internal static class HealthEvaluation
         return last.Count >= 5 && before.Count >= 20 && Simple[method - 1](last) < Weak * Simple[method - 1](before);
     }
 
-    // The highest powers of quarters of days in which the gun charged.
+    // Returns the peak power of each six-hour period in which the gun charged.
     private static List<double> Charged(double[] peaks, int from, int until) =>
         [.. peaks.Chunk(PushHours).Take(Math.Max(0, until)).Skip(Math.Max(0, from)).Select(Enumerable.Max).Where(peak => peak > 0)];
 
-    /// <summary>Days until each method finds a gun that loses power.</summary>
+    /// <summary>Injects a power loss into a random gun and returns the days until each method detects it.</summary>
     private static async Task<double[]> PlantAsync(
         StudiedModule module, Dictionary<Station, List<JsonObject>> memories, double loss, Random chance, CancellationToken cancellation)
     {
@@ -127,7 +127,7 @@ internal static class HealthEvaluation
             var begin = chance.Next(DaysBefore * 4, station.Pushes - ((DaysOfWear + DaysToFind) * 4));
             var known = Charged(station.Peaks[gun], begin - (DaysBefore * 4), begin).Order().ToList();
             var meanwhile = Charged(station.Peaks[gun], begin, begin + ((DaysOfWear + DaysToFind) * 4));
-            // Guns that hardly ever charge, before or meanwhile, or are found already, tell nothing.
+            // Skip guns that rarely charge before or during the wear, and guns that are already flagged.
             if (known.Count < 50 || meanwhile.Count < 20 || (double?)results[begin - 1]["guns"]![gun]!["health"] is not 1) continue;
             var usual = known[known.Count * 9 / 10];
             var from = begin * PushHours;
@@ -146,8 +146,8 @@ internal static class HealthEvaluation
         }
     }
 
-    /// <summary>Calls the module each quarter of a day, with what the call before gave.</summary>
-    /// <param name="heard">Gets the push and its result, and says whether that is enough.</param>
+    /// <summary>Calls the module every six hours, each time with the previous call's result.</summary>
+    /// <param name="heard">Receives the push and its result, and returns true to stop.</param>
     private static async Task PlayAsync(
         StudiedModule module, Station station, double[][] peaks, int from, int until, JsonObject? last, CancellationToken cancellation,
         Func<int, JsonObject, bool> heard)
@@ -165,7 +165,7 @@ internal static class HealthEvaluation
         }
     }
 
-    /// <summary>The days on which the gun's errors are found to be too many, by the module and by three in a week; each time anew.</summary>
+    /// <summary>Returns the days on which a new alarm for too many errors starts, for the module and for the rule of three errors in a week.</summary>
     private static async Task<(List<double> Module, List<double> Three)> ErrorsAsync(
         StudiedModule module, Gun gun, double from, double part, int seed, CancellationToken cancellation)
     {
@@ -211,7 +211,7 @@ internal static class HealthEvaluation
 
     private sealed record Gun(string Name, List<Charge> Charges)
     {
-        /// <summary>The highest power of each hour; a session lasts for as long as its energy takes.</summary>
+        /// <summary>Returns the peak power of each hour. A session lasts until it has delivered its energy.</summary>
         public double[] PeaksOf(int hours, Func<Charge, double> power)
         {
             var peaks = new double[hours];

@@ -20,7 +20,7 @@ internal static class MeasuredDay
     private const string Station = "13", Realtime = "SCHEDULE-STATION-REALTIME-DATA";
     private const int Plants = 10;
 
-    // The newest hour that is over began at 22 o'clock; so tomorrow's prices and the forecasts are of the same hours.
+    // The latest complete hour began at 22:00, so tomorrow's prices and the forecasts cover the same hours.
     private static readonly DateTime Now = new(2023, 9, 12, 23, 0, 0, DateTimeKind.Unspecified);
 
     public static async Task<string> PageAsync(string directory, string pipelineFile)
@@ -34,7 +34,7 @@ internal static class MeasuredDay
         var records = Records(data, now, sun).Select((record, at) => Line(record.Topic, record.Value, at, clock)).ToList();
         var run = await PipelineRun.OfAsync(pipelineFile, string.Join('\n', records)).ConfigureAwait(false);
 
-        // All results of a record have its batch_id.
+        // All results of a record share its batch_id.
         var batch = string.Create(CultureInfo.InvariantCulture, $"{Realtime}:0:{records.Count - 1}");
         JsonElement ResultOf(string module) =>
             run.UploadsOf(module).Where(upload => upload.GetProperty("batch_id").GetString() == batch).Select(upload => upload.GetProperty("stations")[0])
@@ -116,7 +116,7 @@ internal static class MeasuredDay
         });
     }
 
-    // Ten seconds apart: each record has its answers before the next one comes.
+    // The records are ten seconds apart, so that each has its outcomes before the next one arrives.
     private static string Line(string topic, JsonNode value, int at, LocalClock clock) => new JsonObject
     {
         ["topic"] = topic, ["partition"] = 0, ["offset"] = at, ["value"] = value,

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Workshop.Replay;
 /// <param name="ChargingHours">The hours of the session that were spent charging.</param>
 internal sealed record MeasuredSession(string Station, DateTime Start, DateTime End, double ChargingHours, double Kwh)
 {
-    /// <summary>Those of the chargers of Boulder, in the file's order. Those that end before they start, or at once, are left out.</summary>
+    /// <summary>Reads the sessions of Boulder's chargers in file order. Sessions with a zero or negative duration are skipped.</summary>
     public static IEnumerable<MeasuredSession> Boulder(string directory)
     {
         var table = new DataSetTable(directory, "boulder_sessions.csv.gz");
@@ -18,7 +18,7 @@ internal sealed record MeasuredSession(string Station, DateTime Start, DateTime 
             .Where(session => session.End > session.Start);
     }
 
-    /// <summary>Those of the station of EPFL.</summary>
+    /// <summary>Reads the sessions of the EPFL station.</summary>
     public static IEnumerable<MeasuredSession> Epfl(string directory)
     {
         var table = new DataSetTable(directory, "epfl_l3_sessions.csv");

@@ -19,7 +19,7 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
 
     public int FirstTestHour => Times.Count * 8 / 10;
 
-    /// <summary>From the first of the hours for tests to the last, as reports say it.</summary>
+    /// <summary>The time range of the test set, formatted for reports.</summary>
     public string TestTime => string.Create(CultureInfo.InvariantCulture, $"from {Times[FirstTestHour]:yyyy-MM-dd HH:mm} to {Times[^1]:yyyy-MM-dd HH:mm}");
 
     public static MelbourneLoad Read(string directory, IReadOnlyList<string> ids)
@@ -41,7 +41,7 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
         return new MelbourneLoad(ids, times, [.. load.Select(values => values.ToArray())]);
     }
 
-    /// <summary>The grid of the 168 hours before this one, and the calendar.</summary>
+    /// <summary>Returns the grid of the 168 hours before this hour, and the calendar.</summary>
     public IReadOnlyList<TopicFragment> Fragments(int station, int hour)
     {
         var today = DateOnly.FromDateTime(Times[hour]);
@@ -62,7 +62,7 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
     public ModuleInput Input(int station, int hour, IReadOnlyList<TopicFragment> fragments) =>
         StudiedModule.InputOf(Stations[station], Times[hour], fragments);
 
-    /// <summary>What load_prediction says when this hour begins, as other modules get it.</summary>
+    /// <summary>Returns the result of load_prediction at the start of this hour, as dependent modules receive it.</summary>
     public JsonFragment Forecast(int station, int hour) =>
         JsonFragment.Parse(Predictor.Call(Input(station, hour, Fragments(station, hour)), CancellationToken.None).Json);
 }

@@ -19,7 +19,7 @@ internal static class MelbourneReplay
 {
     private const int WindowHours = 168;
 
-    // A row: three members, an id of up to 6 bytes, a number of up to 24.
+    // A row has three fields, with an id of up to 6 bytes and a number of up to 24 bytes.
     private const int RowBytesMax = 112;
 
     public static IEnumerable<ReplayRecord> Records(string directory, ReplayOptions options)
@@ -50,7 +50,7 @@ internal static class MelbourneReplay
     private static IEnumerable<ReplayRecord> Push(
         IReadOnlyList<string> ids, IReadOnlyCollection<byte[][]> window, long timestamp, int bytesMax)
     {
-        // The same stations always travel together, under one key: so their pushes stay in order.
+        // The same stations always share a record and a key, so that their pushes stay in order.
         var perRecord = Math.Max(1, bytesMax / (WindowHours * RowBytesMax));
         for (var first = 0; first < ids.Count; first += perRecord)
         {
@@ -164,7 +164,7 @@ internal static class MelbourneReplay
         {
             writer.WriteStartObject();
             writer.WriteString("stationId", MelbourneStations.IdOf(id));
-            // A day outside the file (before its first, after its last) has no condition: the member is absent.
+            // A day outside the file's range has no condition, so the field is omitted.
             if (conditions.TryGetValue(day.AddDays(-1), out var yesterday)) writer.WriteString("weatherSituationYesterday", yesterday);
             writer.WriteString("seasonTomorrow", MelbourneWeather.Season(day.AddDays(1)));
             if (conditions.TryGetValue(day.AddDays(1), out var tomorrow)) writer.WriteString("weatherSituationTomorrow", tomorrow);

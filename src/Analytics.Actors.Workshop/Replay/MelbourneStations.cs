@@ -11,14 +11,14 @@ internal sealed record MelbourneStation(string Id, string Longitude, string Lati
 /// <summary>Lists the stations of the Melbourne data and derives their properties from the data files.</summary>
 internal static class MelbourneStations
 {
-    /// <summary>Stations whose volumes look measured; the others' look estimated (constant or copied).</summary>
+    /// <summary>The stations whose volumes appear to be measured. The other volumes appear to be estimated, because they are constant or copied.</summary>
     public static IReadOnlyList<string> Usable { get; } =
     [
         "0", "1", "10", "11", "13", "14", "19", "2", "21", "22", "23", "24", "25", "26", "28", "29", "31", "32", "34", "39", "40", "43",
         "45", "46", "5", "52", "53", "54", "55", "56", "57", "58", "59", "6", "62", "7", "9",
     ];
 
-    /// <summary>The id under which a station of the files is sent: a bare 0 is no valid station id.</summary>
+    /// <summary>Returns the station id for a column of the files. The prefix is needed because a bare 0 is not a valid station id.</summary>
     public static string IdOf(string column) => "mel-" + column;
 
     /// <summary>Victoria's public holidays in the span of the data.</summary>
@@ -38,7 +38,7 @@ internal static class MelbourneStations
         {
             if (!rows.TryGetValue(station, out var row))
                 throw new BadArgumentsException($"Station \"{station}\" was not found in {Path.Combine(directory, "charged_mel_stations.csv")}.");
-            // Sums of parts of an hour end a little above a whole number: that is not one gun more.
+            // A sum of fractions of an hour may slightly exceed a whole number, which must not count as another gun.
             var guns = (int)Math.Ceiling(plugs[station] - 1e-9);
             var perGun = decimal.Parse(table.Number(row[averagePower]), NumberStyles.Float, CultureInfo.InvariantCulture);
             return new MelbourneStation(station, table.Number(row[longitude]), table.Number(row[latitude]), guns, guns * perGun);

@@ -3,7 +3,7 @@ namespace Analytics.Actors.Workshop.Replay;
 /// <summary>Reads the daily weather of the Melbourne data.</summary>
 internal static class MelbourneWeather
 {
-    /// <summary>The most frequent condition code of each day, as text; of equally frequent ones the smaller.</summary>
+    /// <summary>Returns the most frequent condition code of each day, as text. In a tie, the smaller code wins.</summary>
     public static IReadOnlyDictionary<DateOnly, string> Read(string directory)
     {
         var table = new DataSetTable(directory, "charged_mel_weather.csv.gz");
@@ -17,7 +17,7 @@ internal static class MelbourneWeather
                 .First().Key);
     }
 
-    /// <summary>The meteorological season on the southern half of the earth.</summary>
+    /// <summary>Returns the meteorological season in the southern hemisphere.</summary>
     public static string Season(DateOnly date) => date.Month switch
     {
         12 or 1 or 2 => "summer",

@@ -7,16 +7,16 @@ namespace Analytics.Actors.Workshop.Replay;
 /// </summary>
 internal static class PerfectBattery
 {
-    /// <summary>What it saves against no battery, beginning empty; nothing is fed into the grid.</summary>
-    /// <param name="load">kWh of each hour.</param>
-    /// <param name="price">Of a kWh, each hour.</param>
-    /// <param name="capacity">kWh that it gives from full to empty.</param>
-    /// <param name="power">kWh of an hour, in both directions, at the grid's side.</param>
-    /// <param name="efficiency">The part of what is charged that comes back.</param>
-    /// <param name="leftValue">Of a kWh that is left at the end.</param>
+    /// <summary>Returns the saving compared with no battery. The battery starts empty, and nothing is fed into the grid.</summary>
+    /// <param name="load">The kWh of each hour.</param>
+    /// <param name="price">The price per kWh of each hour.</param>
+    /// <param name="capacity">The kWh that the battery delivers from full to empty.</param>
+    /// <param name="power">The maximum kWh per hour in either direction, measured on the grid side.</param>
+    /// <param name="efficiency">The round-trip efficiency.</param>
+    /// <param name="leftValue">The value of a kWh that is left at the end.</param>
     public static double Saving(ReadOnlySpan<double> load, ReadOnlySpan<double> price, double capacity, double power, double efficiency, double leftValue)
     {
-        // Of an empty battery, and of each further part of it: the most valuable kWh first.
+        // The value of an empty battery, and the marginal value of each further segment, with the most valuable kWh first.
         var empty = 0.0;
         List<(double Worth, double Kwh)> parts = [(leftValue, capacity)];
         for (var hour = load.Length - 1; hour >= 0; hour--)
@@ -24,7 +24,7 @@ internal static class PerfectBattery
             var (buy, bought) = (price[hour] / efficiency, power * efficiency);
             Insert(parts, (buy, bought));
             Insert(parts, (price[hour], Math.Min(power, load[hour])));
-            // What the hour buys need not be there at its begin: it comes off the front, where kWh are worth most.
+            // Energy that is bought during the hour need not be stored at its start. It is removed from the front, where kWh are worth most.
             empty -= bought * buy;
             for (var left = bought; left > 0;)
             {
@@ -36,7 +36,7 @@ internal static class PerfectBattery
                 else parts.RemoveAt(0);
             }
 
-            // More than it holds cannot be there.
+            // The stored energy cannot exceed the capacity.
             var room = capacity;
             for (var index = 0; index < parts.Count; index++)
             {

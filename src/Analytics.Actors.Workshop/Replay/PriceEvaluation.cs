@@ -21,7 +21,7 @@ internal static class PriceEvaluation
 
     private static readonly double[] Elasticities = [0.76, 0.4, 1.2];
 
-    // All have the same mean and the same limits, 0.10 and 0.30.
+    // All baselines have the same mean fee and the same limits, 0.10 and 0.30.
     private static readonly (string Name, Func<int, double> Fee)[] Simple =
     [
         ("0.05 dearer from 8 to 20, else cheaper", hour => hour is >= 8 and < 20 ? FlatFee + 0.05 : FlatFee - 0.05),
@@ -50,7 +50,7 @@ internal static class PriceEvaluation
             request.Done((double)stations.Count / data.Stations.Count);
         }
 
-        // Beside the flat fee, which is the last.
+        // The results are relative to the flat fee, which is the last method.
         static double[] Relative(double[] figures, double[] flat) => [.. figures.Zip(flat, (figure, usual) => figure / usual)];
         var sums = Enumerable.Range(0, Simple.Length + 1)
             .Select(way => Enumerable.Range(0, Elasticities.Length * 2).Select(column => stations.Sum(station => station[way][column])).ToArray()).ToList();

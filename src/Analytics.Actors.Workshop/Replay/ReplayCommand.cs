@@ -24,7 +24,7 @@ internal static class ReplayCommand
     private static readonly DateTime DataStart = new(2023, 4, 1, 0, 0, 0, DateTimeKind.Unspecified);
     private static readonly DateTime DataEnd = new(2023, 10, 1, 0, 0, 0, DateTimeKind.Unspecified);
 
-    /// <summary>By how many weeks the data is moved, so that its last day, or the last one that is asked for, is within the week before now.</summary>
+    /// <summary>Returns the number of weeks by which to shift the data, so that its last requested day is within the week before now.</summary>
     internal static int WeeksToNow(int? days, DateTime now)
     {
         var end = days is { } first && DataStart.AddDays(first) < DataEnd ? DataStart.AddDays(first) : DataEnd;
@@ -119,7 +119,7 @@ internal static class ReplayCommand
         }
         catch (OperationCanceledException)
         {
-            // Ctrl-C: what is under way is finished below.
+            // After Ctrl-C, the records in flight are flushed below.
         }
 
         progress.Clear();

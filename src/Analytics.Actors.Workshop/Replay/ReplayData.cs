@@ -9,8 +9,8 @@ namespace Analytics.Actors.Workshop.Replay;
 /// </summary>
 internal static class ReplayData
 {
-    /// <summary>The records of a data directory. Files are opened when the enumeration begins.</summary>
-    /// <exception cref="BadArgumentsException">While enumerating: a file is missing or not as expected.</exception>
+    /// <summary>Returns the records of a data directory. Files are opened when the enumeration begins.</summary>
+    /// <exception cref="BadArgumentsException">A file is missing or malformed. The exception is thrown during the enumeration.</exception>
     public static IEnumerable<ReplayRecord> Read(string directory, ReplayOptions? options = null)
     {
         options ??= new ReplayOptions();
@@ -23,7 +23,7 @@ internal static class ReplayData
         return Merge(sources);
     }
 
-    /// <summary>Merges sequences that are each in event order; of equal times the earlier sequence goes first.</summary>
+    /// <summary>Merges sequences that are each in event-time order. For equal times, the earlier sequence comes first.</summary>
     private static IEnumerable<ReplayRecord> Merge(List<IEnumerable<ReplayRecord>> sources)
     {
         var open = new List<IEnumerator<ReplayRecord>>();

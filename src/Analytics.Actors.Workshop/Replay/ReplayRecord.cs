@@ -12,40 +12,39 @@ internal sealed record ReplayRecord(string Topic, byte[]? Key, long TimestampMs,
 /// <summary>Selects the data and the time range of a replay.</summary>
 internal sealed record ReplayOptions
 {
-    /// <summary>Hours between two pushes of the grid, counted from midnight: 1 for every hour, 24 for each midnight.</summary>
+    /// <summary>The hours between two pushes of the grid, counted from midnight: 1 for every hour, 24 for each midnight.</summary>
     public int HoursBetweenPushes { get; init; } = 1;
 
-    /// <summary>Melbourne's stations; null: <see cref="MelbourneStations.Usable"/>.</summary>
+    /// <summary>The Melbourne stations to replay. Null selects <see cref="MelbourneStations.Usable"/>.</summary>
     public IReadOnlyList<string>? Stations { get; init; }
 
     /// <summary>
-    /// First and last (exclusive) wall clock moment of the records, in the files' own time. The first push carries the rows before it, as far as
-    /// there are any.
+    /// The start of the replay in the files' wall-clock time. <see cref="To"/> is the exclusive end. The first push includes any rows before the start.
     /// </summary>
     public DateTime From { get; init; } = DateTime.MinValue;
     public DateTime To { get; init; } = DateTime.MaxValue;
 
-    /// <summary>The pipeline's <c>timeZone</c>: wall clock times in the files become timestamps by it, so that both agree.</summary>
+    /// <summary>The pipeline's <c>timeZone</c>. It converts the files' wall-clock times to timestamps, so that both agree.</summary>
     public LocalClock TimeZone { get; init; } = LocalClock.Of(TimeSpan.FromHours(8));
 
     /// <summary>
-    /// Weeks by which every time moves, in payloads and timestamps: a pipeline that runs on today's clock lets measurements
-    /// of years ago expire at once (ttl). Weeks, so that weekdays stay; holidays move with their days.
+    /// The number of weeks by which all times in payloads and timestamps are shifted. Without a shift, old measurements would exceed their TTL immediately.
+    /// Whole weeks preserve the weekdays, and holidays move with their days.
     /// </summary>
     public int ShiftWeeks { get; init; }
 
     public bool Melbourne { get; init; } = true;
 
-    /// <summary>Charging sessions of a DC fast-charging station, 2022-04 to 2023-07, as orders.</summary>
+    /// <summary>Whether to replay the sessions of a DC fast-charging station, 2022-04 to 2023-07, as charging orders.</summary>
     public bool Epfl { get; init; }
 
-    /// <summary>Charging sessions of 27 level-2 stations, 2018 to 2021, as orders.</summary>
+    /// <summary>Whether to replay the sessions of 27 level-2 stations, 2018 to 2021, as charging orders.</summary>
     public bool Boulder { get; init; }
 
-    /// <summary>No record is larger, unless a single station's rows are.</summary>
+    /// <summary>The maximum record size. Only a record with a single station's rows may exceed it.</summary>
     public int RecordBytesMax { get; init; } = 200_000;
 
-    /// <summary>A wall clock time of a file as the records write it.</summary>
+    /// <summary>Formats a file's wall-clock time for a record, including the shift.</summary>
     internal string Text(DateTime time) =>
         time.AddDays(7 * ShiftWeeks).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 

@@ -72,7 +72,7 @@ internal static class SessionReplay
         }
     }
 
-    // OrderBy is stable: sessions that end at once stay in the file's order.
+    // OrderBy is stable, so sessions that end at the same time stay in file order.
     private static IEnumerable<(DateTime End, string[] Row)> ByEnd(DataSetTable table, int start, int end, ReplayOptions options) =>
         table.Rows()
             .Select(row => (Start: table.Time(row[start]), End: table.Time(row[end]), Row: row))
@@ -103,7 +103,7 @@ internal static class SessionReplay
 
     private static decimal Kilo(string text) => decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) / 1000;
 
-    /// <summary>A length as Boulder writes it, h:mm:ss; 0 where it is none.</summary>
+    /// <summary>Converts a duration in Boulder's format, h:mm:ss, to hours. Returns 0 if the text is invalid.</summary>
     internal static decimal Hours(string text) =>
         text.Split(':') is [var hours, var minutes, var seconds]
         && int.TryParse(hours, CultureInfo.InvariantCulture, out var h)

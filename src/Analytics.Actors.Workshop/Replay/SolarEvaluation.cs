@@ -64,8 +64,8 @@ internal static class SolarEvaluation
         return known.Count == 0 ? null : known[known.Count / 2];
     }
 
-    /// <summary>What the windows of the plant's station hold at an hour.</summary>
-    /// <param name="plants">So many of them stand there.</param>
+    /// <summary>Returns the contents of the station's windows at an hour.</summary>
+    /// <param name="plants">The number of identical plants at the station.</param>
     internal static JsonObject Input(Dictionary<DateTime, SolarHour> hours, DateTime now, int plants = 1)
     {
         JsonArray List(int until, Func<SolarHour, double?> value) =>

@@ -24,8 +24,8 @@ internal sealed class StudiedModule : IAsyncDisposable
     private readonly IModule module;
     private readonly string name;
 
-    /// <param name="settings">In place of those of the file.</param>
-    /// <exception cref="BadArgumentsException">The file names no code of such a module.</exception>
+    /// <param name="settings">Replaces the settings in the file.</param>
+    /// <exception cref="BadArgumentsException">The file declares no code for this module.</exception>
     public StudiedModule(string pipelineFile, string name, JsonObject? settings = null)
     {
         var reading = ConfigurationFile.ReadPipeline(pipelineFile);
@@ -47,7 +47,7 @@ internal sealed class StudiedModule : IAsyncDisposable
         return CallAsync(new ModuleInput(station, input.TimeMs, input.Fragments, input.Quality) { State = state }, cancellation);
     }
 
-    /// <exception cref="BadArgumentsException">It gave no result.</exception>
+    /// <exception cref="BadArgumentsException">The module returned no result.</exception>
     public async Task<JsonNode> CallAsync(ModuleInput input, CancellationToken cancellation)
     {
         try
@@ -65,7 +65,7 @@ internal sealed class StudiedModule : IAsyncDisposable
         }
     }
 
-    /// <summary>An input of these windows, each of them there and whole.</summary>
+    /// <summary>Builds an input from these windows, all of which count as available and complete.</summary>
     public static ModuleInput InputOf(string station, DateTime time, IReadOnlyList<TopicFragment> fragments) => new(
         station, new DateTimeOffset(time, TimeSpan.Zero).ToUnixTimeMilliseconds(), fragments,
         new DataQuality
@@ -78,7 +78,7 @@ internal sealed class StudiedModule : IAsyncDisposable
             Overwritten = [],
         });
 
-    /// <summary>As the platforms' times are written.</summary>
+    /// <summary>Formats a time as the platforms write it.</summary>
     public static string TimeText(DateTime time) => time.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
 
     public ValueTask DisposeAsync() => loader.DisposeAsync();

@@ -26,6 +26,6 @@ internal sealed record Study(string Module, Func<StudyRequest, CancellationToken
 /// <param name="Done">Receives the progress from 0 to 1. It can be called from any thread.</param>
 internal sealed record StudyRequest(string Data, string Pipeline, Action<double> Done)
 {
-    /// <summary>Those of Melbourne that count.</summary>
+    /// <summary>The Melbourne stations to evaluate.</summary>
     public IReadOnlyList<string> Melbourne { get; init; } = MelbourneStations.Usable;
 }

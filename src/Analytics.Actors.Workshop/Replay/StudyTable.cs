@@ -18,7 +18,7 @@ internal sealed record StudyRow(string Name, IReadOnlyList<double> Values, strin
 internal sealed record StudyTable(
     string Module, string Description, IReadOnlyList<string> Columns, IReadOnlyList<StudyRow> Rows, IReadOnlyList<StudyRow> Stations)
 {
-    /// <summary>Members that the JSON has beside the figures.</summary>
+    /// <summary>Additional fields for the JSON report.</summary>
     public JsonObject Details { get; init; } = [];
 
     public string ToText(bool perStation)
@@ -30,10 +30,10 @@ internal sealed record StudyTable(
         return text.ToString();
     }
 
-    /// <summary>Adds it to the report of all studies.</summary>
+    /// <summary>Adds this table to the report of all studies.</summary>
     public void AddTo(JsonObject all)
     {
-        // The forecast's was the first, and its readers find it at the top.
+        // The load forecast's results stay at the top level, where existing readers expect them.
         var own = Module == LoadPrediction.ModuleName ? all : [];
         if (own != all) all[Module] = own;
         own["says"] = Description;
@@ -46,7 +46,7 @@ internal sealed record StudyTable(
     private void Write(StringBuilder text, string[] heads, Func<StudyRow, string[]> namesOf, IReadOnlyList<StudyRow> rows) => text.AppendLine(Tables.Render(
         [.. heads, .. Columns.Select(column => $">{column}")], rows.Select(row => (IReadOnlyList<string>)[.. namesOf(row), .. row.Values.Select(Number)])));
 
-    // Figures of a table are of very different size.
+    // The values in a table have very different magnitudes.
     private static string Number(double value) =>
         double.IsNaN(value) ? "-" : value.ToString(Math.Abs(value) >= 1000 ? "#,0" : Math.Abs(value) >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
 

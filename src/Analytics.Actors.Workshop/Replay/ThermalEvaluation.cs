@@ -77,12 +77,12 @@ internal static class ThermalEvaluation
         private double temperatureC = AirC;
         private bool boosts;
 
-        /// <summary>What its fans took, in hours at full speed.</summary>
+        /// <summary>The fans' energy use, in hours at full speed.</summary>
         public double FanHours { get; private set; }
         public double WarmestC { get; private set; }
 
-        /// <param name="load">A part of what it gives at most.</param>
-        /// <param name="speedAt">The fans' speed by the temperature, where the thermostat does not help out.</param>
+        /// <param name="load">The load as a fraction of the host's maximum output.</param>
+        /// <param name="speedAt">Returns the fan speed for a temperature while the thermostat is not boosting.</param>
         public void Hour(double load, Func<double, double> speedAt)
         {
             for (var step = 0; step < StepsAnHour; step++)

@@ -65,7 +65,7 @@ internal sealed class CommitAudit : IAsyncDisposable
         return new Commits(reader.GetInt64(0), reader.GetInt64(1), reader.GetInt64(2));
     }
 
-    /// <summary>All takeovers, releases and progress, in the order in which they happened to each shard.</summary>
+    /// <summary>Reads all takeovers, releases and position changes, ordered by shard and time.</summary>
     public async Task<IReadOnlyList<ShardChange>> ReadChangesAsync()
     {
         await using var command = source.CreateCommand(
@@ -86,7 +86,7 @@ internal sealed class CommitAudit : IAsyncDisposable
         return changes;
     }
 
-    /// <summary>Who owns how many shards that are not released.</summary>
+    /// <summary>Reads the owner of each shard that is not released.</summary>
     public async Task<IReadOnlyDictionary<int, string>> ReadOwnersAsync()
     {
         await using var command = source.CreateCommand("SELECT shard, owner FROM shard WHERE NOT released AND owner <> ''");

@@ -16,13 +16,13 @@ namespace Analytics.Actors.Integration.Faults;
 /// </summary>
 public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
-    /// <summary>Brokers and nodes that run side by side.</summary>
+    /// <summary>The number of runs, each with its own broker and node, that execute in parallel.</summary>
     private const int AtOnce = 2;
 
-    /// <summary>A start fails where a busy machine's database does not answer in time.</summary>
+    /// <summary>The maximum number of start attempts. A start can fail if the database times out on a busy machine.</summary>
     private const int StartsMost = 3;
 
-    /// <summary>Each node takes over what the one before it has left.</summary>
+    /// <summary>The number of crash points per run. Each node takes over the state that its predecessor left.</summary>
     private const int PointsOfOne = 5;
 
     private static readonly TimeSpan CrashLimit = TimeSpan.FromSeconds(180);
@@ -81,7 +81,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
         foreach (var name in CrashPoint.Names) node.Errors.ShouldContain(name);
     }
 
-    /// <param name="course">Gets each death with the number of records sent by then, which tells to whose work a wrong one belongs.</param>
+    /// <param name="course">Receives each crash with the number of records sent by then, so that a wrong record can be traced to a node.</param>
     private async Task<Verdict> CrashAtAsync(IReadOnlyList<string> points, int round, bool isSqlite, List<string> course)
     {
         var address = isSqlite ? "" : server.NewSchema();
@@ -124,7 +124,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
         return verdict;
     }
 
-    // In the midst of work, where there is a midst; later rounds die later, so that the places are reached in other states.
+    // Crashes in the middle of the work where possible. Later rounds crash later, so that the points are reached in different states.
     private static int Occurrence(string point, int round) => point switch
     {
         CrashPoint.HandoverBeforeLastCheckpoint => 1,
@@ -135,7 +135,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
 
     private static bool IsOfEnd(string point) => point is CrashPoint.HandoverBeforeLastCheckpoint or CrashPoint.HandoverBeforeRelease;
 
-    // Reached by a node that takes over shards with something in them, so behind others, which leave it that.
+    // These points are reached when a node takes over shards with state. They therefore come after the other points, which create that state.
     private static bool IsOfStart(string point) =>
         point is CrashPoint.TakeoverAfterEpoch or CrashPoint.TakeoverAfterReading or CrashPoint.RecoverySearching or CrashPoint.StationsLoading;
 }

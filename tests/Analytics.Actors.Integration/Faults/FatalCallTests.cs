@@ -16,7 +16,7 @@ public class FatalCallTests
     {
         await using var cluster = await Cluster.StartAsync(1, (folder, _) => $"store.path={folder.File("node.db")}");
         var folder = Path.GetDirectoryName(cluster.Pipeline)!;
-        // As the system does it where memory has run out, which takes a while: the other call is answered meanwhile.
+        // Imitates the OOM killer. The delay lets the other call complete first.
         await File.WriteAllTextAsync(Path.Combine(folder, "greedy.py"), """
             import os, signal, time
             def f(station_id, module_input):
@@ -42,7 +42,7 @@ public class FatalCallTests
             {
                 foreach (var node in cluster.Nodes.Where(node => node.Process.HasExited))
                 {
-                    // One that the others gave up meanwhile has ended by itself.
+                    // A node that the other nodes removed from the cluster exits by itself and is not counted.
                     if (node.Process.WasKilled) deaths++;
                     cluster.StartNode(node.Name, more: $"code.folders={folder}");
                 }
@@ -50,7 +50,7 @@ public class FatalCallTests
                 return cluster.Reader.CountOf(Cluster.Evaluation) > 0 && cluster.Reader.CountOf(Cluster.DeadLetters) > 0;
             },
             Limit, () => $"an upload and a dead letter after {deaths} deaths; {cluster.State()}");
-        // The first one may come before anything is known of the call.
+        // The first crash may happen before the call has been persisted.
         deaths.ShouldBeInRange(Retries + 1, Retries + 2);
         var upload = JsonDocument.Parse(cluster.Reader.Records.Single(record => record.Topic == Cluster.Evaluation).Value).RootElement;
         upload.GetProperty("stations").EnumerateArray().Select(station => station.GetProperty("station_id").GetString()).ShouldBe(["modest"]);

@@ -21,17 +21,17 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
 
     private enum Fault
     {
-        /// <summary>SIGKILL, and started again.</summary>
+        /// <summary>Sends SIGKILL to a node and restarts it.</summary>
         Kill,
-        /// <summary>SIGSTOP until others have taken over, then SIGCONT.</summary>
+        /// <summary>Sends SIGSTOP to a node, and SIGCONT after other nodes have taken over.</summary>
         Freeze,
-        /// <summary>SIGTERM, and started again.</summary>
+        /// <summary>Sends SIGTERM to a node and restarts it.</summary>
         Restart,
-        /// <summary>PostgreSQL is stopped as an administrator does it.</summary>
+        /// <summary>Stops PostgreSQL gracefully.</summary>
         DatabaseStop,
-        /// <summary>PostgreSQL ends as in a crash.</summary>
+        /// <summary>Stops PostgreSQL as in a crash.</summary>
         DatabaseCrash,
-        /// <summary>A broker goes away, with the partitions that it leads.</summary>
+        /// <summary>Stops a broker, which makes the partitions that it leads unavailable.</summary>
         BrokerDown,
     }
 
@@ -64,7 +64,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
             {
                 case Fault.Kill:
                     await victim.EndAsync(Signal.Kill);
-                    // Half of the time it is back before the group has noticed.
+                    // Half of the time, the node restarts before the cluster detects the failure.
                     if (random.Next(2) == 0) takeovers.Add(await TakenOverAsync(cluster, others));
                     cluster.StartNode(victim.Name);
                     break;
@@ -77,8 +77,8 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
                 case Fault.Restart:
                     if (await victim.EndAsync(Signal.Terminate) is var exit && exit != 0)
                     {
-                        // librdkafka before 2.3 aborts where a group's leader leaves before its first assignment
-                        // (confluentinc/librdkafka issue 4312). Nothing of ours can be lost by it: it is one more kill.
+                        // librdkafka before 2.3 aborts if a group leader leaves before its first assignment (confluentinc/librdkafka issue 4312). The abort
+                        // is equivalent to a kill and loses no data.
                         victim.Process.State().ShouldContain("rd_kafka_sticky_assignor_state_destroy");
                         exit.ShouldBe(134);
                         aborts++;
@@ -94,7 +94,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
                     }
                     finally
                     {
-                        // The other test of the class uses the server too, also after a failure here.
+                        // The other test of this class needs the server, even if this test fails.
                         await Task.Run(server.Start);
                     }
 
@@ -107,7 +107,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
                     break;
             }
 
-            // One time in three the next fault meets what this one has left behind.
+            // One time in three, the next fault is injected before the cluster has recovered from this one.
             if (random.Next(3) > 0) await cluster.SettledAsync(Limit, cluster.Nodes);
         }
 
@@ -156,7 +156,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
             await feed.MoreAsync(5);
             owner.Process.Send(Signal.Continue);
             var thawed = Stopwatch.StartNew();
-            // It says itself that it owns shards again: what it said before the freeze is gone when the other has given some back.
+            // The thawed node may still report its shards from before the freeze. Its report is current once the other node has released some shards.
             await Wait.UntilAsync(async () => (await other.RunningShardsAsync()).Count < Cluster.Shards, Limit, cluster.State);
             await cluster.SettledAsync(Limit, cluster.Nodes);
             rejoins.Add(thawed.Elapsed.TotalSeconds);

@@ -22,27 +22,27 @@ public class NetworkPartitionTests(ITestOutputHelper output)
 
     private enum Cut
     {
-        /// <summary>Nothing passes between the node and the broker.</summary>
+        /// <summary>All packets between the node and the broker are dropped.</summary>
         Broker,
-        /// <summary>Nothing passes between the node and the database.</summary>
+        /// <summary>All packets between the node and the database are dropped.</summary>
         Database,
-        /// <summary>The node is alone.</summary>
+        /// <summary>The node loses both the broker and the database.</summary>
         Both,
-        /// <summary>Nothing passes between the node and the other nodes.</summary>
+        /// <summary>All packets between the node and the other nodes are dropped.</summary>
         Nodes,
-        /// <summary>What the node asks of the broker arrives, the answers come when the cut is over.</summary>
+        /// <summary>The node's requests reach the broker, but the responses are held until the partition ends.</summary>
         BrokerAnswers,
-        /// <summary>The broker says nothing to the node any more, and hears what it has to say.</summary>
+        /// <summary>Packets from the broker to the node are dropped.</summary>
         BrokerToNode,
-        /// <summary>The node says nothing to the broker any more.</summary>
+        /// <summary>Packets from the node to the broker are dropped.</summary>
         NodeToBroker,
-        /// <summary>The database hears the node, the node hears nothing: commits of unknown outcome.</summary>
+        /// <summary>Packets from the database to the node are dropped, which causes commits with an unknown outcome.</summary>
         DatabaseToNode,
-        /// <summary>The node's words do not reach the database.</summary>
+        /// <summary>Packets from the node to the database are dropped.</summary>
         NodeToDatabase,
-        /// <summary>The broker's ports refuse the node.</summary>
+        /// <summary>The broker's ports refuse the node's connections.</summary>
         BrokerRefuses,
-        /// <summary>A third of a second to the broker, and as much back.</summary>
+        /// <summary>The latency between the node and the broker is a third of a second in each direction.</summary>
         BrokerFar,
     }
 
@@ -141,7 +141,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
         }
     }
 
-    // What another node's API says while it lasts: who is silent, who cannot be asked, and where the shards are.
+    // Waits until another node's API shows the partition: which node has vanished or is unreachable, and where the shards run.
     private static Task SeenAsync(Cluster.ClusterNode other, Cut cut, string node, Cluster cluster) => Wait.UntilAsync(
         async () =>
         {
@@ -155,7 +155,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
         },
         Limit, () => $"{other.Name} tells of {cut} of {node}; {cluster.State()}");
 
-    // And afterwards: everybody is there and well.
+    // Waits until another node's API shows all nodes as running and healthy.
     private static Task SeenWholeAsync(Cluster.ClusterNode other, Cluster cluster)
     {
         var seen = "";
@@ -181,7 +181,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
         .FirstOrDefault()
             : null;
 
-    // A record that is sent from now on goes all the way.
+    // Checks that newly sent records are processed end to end.
     private static async Task WorksAsync(Cluster cluster, NumberedFeed feed)
     {
         await feed.MoreAsync(Cluster.Partitions);

@@ -28,8 +28,8 @@ internal sealed class NumberedFeed : IAsyncDisposable
     private int acknowledged;
     private int numbers;
 
-    /// <param name="waitingMax">It rests while so many records wait for their last upload: a busy machine would never catch up.</param>
-    /// <param name="perSecond">Records of all partitions together; null: a trickle.</param>
+    /// <param name="waitingMax">The feed pauses while this many records wait for their last upload. Otherwise a busy machine would never catch up.</param>
+    /// <param name="perSecond">The total record rate of all partitions, or null for a low default rate.</param>
     public NumberedFeed(Cluster cluster, int seed, int waitingMax = int.MaxValue, int? perSecond = null)
     {
         (this.cluster, this.waitingMax) = (cluster, waitingMax);
@@ -38,17 +38,17 @@ internal sealed class NumberedFeed : IAsyncDisposable
         running = Task.WhenAll(Enumerable.Range(0, Cluster.Partitions).Select(partition => RunAsync(partition, new Random(seed + partition))));
     }
 
-    /// <summary>Records that the broker has.</summary>
+    /// <summary>The number of records that the broker has acknowledged.</summary>
     public int Count => Volatile.Read(ref acknowledged);
 
-    /// <summary>Waits for so many records more.</summary>
+    /// <summary>Waits until this many further records are acknowledged.</summary>
     public Task MoreAsync(int records)
     {
         var target = Count + records;
         return Wait.UntilAsync(() => Count >= target, Limit, () => $"{target} records are sent, {Count} are; {State()}");
     }
 
-    /// <summary>Ends the flow; everything sent is acknowledged then.</summary>
+    /// <summary>Stops the feed and waits until all sent records are acknowledged.</summary>
     public async Task EndAsync()
     {
         await stop.CancelAsync();
@@ -56,7 +56,7 @@ internal sealed class NumberedFeed : IAsyncDisposable
         await running;
     }
 
-    /// <summary>Does not wait for what is under way: a test that failed may have left a broker down.</summary>
+    /// <summary>Stops the feed without waiting for in-flight records, because a failed test may have left a broker down.</summary>
     public async ValueTask DisposeAsync()
     {
         await stop.CancelAsync();
@@ -81,7 +81,7 @@ internal sealed class NumberedFeed : IAsyncDisposable
                     CultureInfo.InvariantCulture, $$"""{"stationId":"station-{{partition}}-{{station}}","n":{{Interlocked.Increment(ref numbers)}}}"""));
                 var value = Encoding.UTF8.GetBytes($"[{string.Join(',', items)}]");
                 lock (waiting) waiting.Add(partition);
-                // The same again, never the next, until it is known to be in the log.
+                // Retries the record until it is acknowledged, so that the next record cannot overtake it.
                 while (!await SendAsync(new TopicPartition(Cluster.Feed, partition), value)) await timer.WaitForNextTickAsync();
                 lock (waiting) waiting.Remove(partition);
                 Interlocked.Increment(ref acknowledged);

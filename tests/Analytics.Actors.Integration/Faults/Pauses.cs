@@ -29,20 +29,20 @@ internal sealed class Pauses
             string.Create(CultureInfo.InvariantCulture, $"{At:HH:mm:ss.fff} shard {Shard} from {From} to {To}: {Pause:0.00} s");
     }
 
-    /// <summary>Shards that were given up or taken, and had something to do.</summary>
+    /// <summary>The shards that were released or changed owner while they had waiting records.</summary>
     public IReadOnlyList<Move> Moves => [.. moves.Where(move => move.IsReleased || move.From != move.To)];
 
-    /// <summary>Shards that their owner took over again: it had been fenced, or did not know the outcome of a commit.</summary>
+    /// <summary>The shards that their owner took over again, because it was fenced or did not know the outcome of a commit.</summary>
     public IReadOnlyList<Move> Retaken => [.. moves.Where(move => !move.IsReleased && move.From == move.To)];
 
-    /// <summary>Seconds that the records waited whose shard stayed where it was.</summary>
+    /// <summary>The waiting times of the records whose shard did not move, in seconds.</summary>
     public IReadOnlyList<double> Others => others;
 
-    /// <summary>The end of a run: every record must have counted once, whoever had its shard; then, and told, how long shards paused.</summary>
-    /// <param name="running">Nodes that are still to be stopped.</param>
-    /// <param name="records">Records acknowledged to the feed.</param>
-    /// <param name="aborts">Nodes that librdkafka aborted before.</param>
-    /// <param name="since">Pauses of records that came before do not count; default: all do.</param>
+    /// <summary>Finishes a run. Asserts that every record was applied exactly once, and then logs and returns how long the shards paused.</summary>
+    /// <param name="running">The nodes that must still be stopped.</param>
+    /// <param name="records">The number of acknowledged feed records.</param>
+    /// <param name="aborts">The number of nodes that librdkafka has aborted so far.</param>
+    /// <param name="since">Records that arrived before this time are ignored. By default, all records count.</param>
     public static async Task<Pauses> OfRunAsync(
         Cluster cluster, IEnumerable<Cluster.ClusterNode> running, int records, int aborts, string address, CommitAudit audit, ITestOutputHelper output,
         DateTime since = default)
@@ -76,13 +76,13 @@ internal sealed class Pauses
         return pauses;
     }
 
-    /// <summary>The moves' pauses, and what the records of other shards waited meanwhile.</summary>
+    /// <summary>Describes the pauses of the moved shards and the waiting times of the other shards' records.</summary>
     public override string ToString() =>
         $"{Moves.Count} moves of shards with records waiting: paused {Seconds.Describe(Moves.Select(move => move.Pause))}; "
         + $"records of shards that stayed "
         + $"waited {Seconds.Describe(others)}{(Retaken.Count == 0 ? "" : $"; {Retaken.Count} shards taken over again by their owner: paused {Seconds.Describe(Retaken.Select(move => move.Pause))}")}";
 
-    /// <summary>The same with the three moves that took longest, and how many nodes librdkafka aborted.</summary>
+    /// <summary>Returns <see cref="ToString"/>, followed by the three longest moves and the number of nodes that librdkafka aborted.</summary>
     private string Tell(int aborts) => string.Join('\n', [
         $"{this}", .. Moves.OrderByDescending(move => move.Pause).Take(3).Select(move => $"  {move}"),
         .. aborts > 0 ? [$"{aborts} nodes that were to stop were aborted by librdkafka (issue 4312)"] : Array.Empty<string>(),
@@ -99,7 +99,7 @@ internal sealed class Pauses
         {
             if (change.Owner is not null)
             {
-                // Of several in a row the first one took it from somebody.
+                // For consecutive takeovers, the previous owner is the one before the first takeover.
                 if (takeover is null) from = owner;
                 (takeover, owner) = (change, change.Owner);
                 continue;
@@ -116,7 +116,7 @@ internal sealed class Pauses
             waiting.RemoveAll(done.Contains);
             if (takeover is null)
             {
-                // What had gathered during a pause is the pause's.
+                // Records that arrived during a pause count toward that pause.
                 others.AddRange(done.Where(record => record.At > resumed).Select(record => (change.At - record.At).TotalSeconds));
                 continue;
             }
@@ -138,8 +138,8 @@ internal static class Seconds
             : string.Create(CultureInfo.InvariantCulture, $"p50 {At(sorted, 0.5):0.000} s, p99 {At(sorted, 0.99):0.000} s, at most {sorted[^1]:0.000} s");
     }
 
-    /// <summary>From a record of FEED in its topic to the upload of its batch.</summary>
-    /// <param name="since">Of records that came since then, on the clock of <see cref="Stopwatch"/>.</param>
+    /// <summary>Returns the latencies in seconds from each FEED record to the upload of its batch.</summary>
+    /// <param name="since">A <see cref="Stopwatch"/> timestamp. Earlier records are ignored.</param>
     public static IReadOnlyList<double> FromRecordToUpload(Cluster cluster, long since)
     {
         var records = cluster.Reader.Records;

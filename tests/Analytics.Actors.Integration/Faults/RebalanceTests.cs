@@ -17,8 +17,8 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
     private const int NodesMax = 6;
 
     /// <summary>
-    /// What nine of ten records of a shard that stays where it is may wait, in seconds. Were it stopped by each round of the group, which
-    /// takes three seconds here, every sixth would wait longer; a busy machine holds up some of them now and then.
+    /// The limit for the p90 waiting time of records whose shard does not move, in seconds. If each rebalance (three seconds here) paused the shard, every
+    /// sixth record would wait longer. The p90 tolerates occasional delays on a busy machine.
     /// </summary>
     private const double WaitMax = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
@@ -114,7 +114,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         async Task<IReadOnlyDictionary<int, string>> SpreadAsync(int least, int most)
         {
             IReadOnlyDictionary<int, string> owners = new Dictionary<int, string>();
-            // The last shards move one by one, and the numbers may be right before they have.
+            // The last shards move one by one, so the counts may be right before all moves have finished.
             var calm = 0;
             await Wait.UntilAsync(
                 async () =>

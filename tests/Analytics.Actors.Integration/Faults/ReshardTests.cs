@@ -22,7 +22,7 @@ public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : I
     public async Task Another_number_of_shards_loses_nothing_and_doubles_nothing(string kind)
     {
         var address = server.NewSchema();
-        // Tests of other schemas have connections too; nodes are known by this name.
+        // The application name distinguishes the nodes' connections from those of tests in other schemas.
         var name = $"Application Name=node-{Guid.NewGuid():n}";
         await using var cluster =
             await Cluster.StartAsync(1, (folder, _) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address};{name}", shards: 4);
@@ -33,7 +33,7 @@ public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : I
         foreach (var (shards, end) in new[] { (6, Signal.Kill), (3, Signal.Terminate) })
         {
             await node.EndAsync(end);
-            // They wait beyond the line, for the shards to come.
+            // These records arrive while no node runs, so the new shards must read them.
             await feed.MoreAsync(20);
             (await cluster.ReshardAsync(shards)).ShouldMatch($@"The store was resharded from \d+ to {shards} shards\.");
             cluster.StartNode("node-1", more: $"shards={shards}");

@@ -14,7 +14,8 @@ namespace Analytics.Actors.Integration.Faults;
 public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
     /// <summary>
-    /// What a shard may pause, in seconds. A published program stays below two; this one is compiled while it starts, beside all others on the same machine.
+    /// The longest allowed pause of a shard, in seconds. A published build stays below two seconds. The test build is JIT-compiled at startup and shares
+    /// the machine with all other processes.
     /// </summary>
     private const double PauseMax = 4;
 

@@ -31,18 +31,17 @@ internal sealed class Verdict
     public int BatchesWrong { get; private set; }
     public int StationsWrong { get; private set; }
 
-    /// <summary>What is wrong, in words; empty where everything is right.</summary>
+    /// <summary>A description of the problems; empty if there are none.</summary>
     public string Wrong => string.Join('\n', wrong.Take(20));
 
     public override string ToString() =>
         $"{Records} records, {Batches} batches and {Followers} that follow them, {Repeats} repeated uploads dropped by origin: {Lost} lost, {Twice} applied "
             + $"twice, {BatchesWrong} batches wrong, {StationsWrong} stations wrong";
 
-    /// <summary>Waits until the cluster has come to rest, then judges what it uploaded.</summary>
-    /// <param name="records">Records acknowledged to the feed.</param>
-    /// <param name="isUpgraded">
-    /// Nodes of an earlier release worked on some of them: what followed from its results had ids of its own, or none, so that results are counted by station.
-    /// </param>
+    /// <summary>Waits until all uploads have arrived, and then verifies them.</summary>
+    /// <param name="records">The number of acknowledged feed records.</param>
+    /// <param name="isUpgraded">True if an earlier release processed some records. Its dependent results had their own batch ids or none, so results are
+    /// counted by station.</param>
     public static async Task<Verdict> OfUploadsAsync(Cluster cluster, int records, bool isUpgraded = false)
     {
         var verdict = new Verdict();
@@ -74,7 +73,7 @@ internal sealed class Verdict
             var recovered = await store.TakeOverWholeAsync(new ShardId(shard), "the test", CancellationToken.None);
             foreach (var mark in recovered.DedupOffsets.Where(mark => mark.Log.Topic == $"{Cluster.Group}.station-events" && mark.AppliedCount > 0))
             {
-                // The key of a source partition: p|topic|incarnation|partition.
+                // The key of a source partition has the format p|topic|incarnation|partition.
                 if (mark.Source.Split('|') is ["p", var topic, _, var partition])
                     marks.Add(new AppliedChecksum(resharded is null ? shard : 0, topic, int.Parse(partition, null), mark.AppliedCount, mark.AppliedHash));
             }
@@ -203,7 +202,7 @@ internal sealed class Verdict
 
     private static List<ReadRecord> Of(Cluster cluster, string topic) => [.. cluster.Reader.Records.Where(record => record.Topic == topic)];
 
-    /// <summary>Uploads by origin: what a consumer keeps that drops repeats.</summary>
+    /// <summary>Returns the uploads deduplicated by origin, as a consumer would keep them.</summary>
     private static Dictionary<string, JsonElement> Distinct(Cluster cluster, string topic) => Of(cluster, topic)
         .DistinctBy(record => record.Origin).ToDictionary(record => record.Origin.ShouldNotBeNull(), record => JsonDocument.Parse(record.Value).RootElement);
 }

@@ -13,7 +13,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
 
-    // One second where nothing else runs.
+    // Recovery takes one second on an idle machine.
     private static readonly TimeSpan BackWithin = TimeSpan.FromSeconds(8);
 
     [RealKafkaFact]
@@ -66,7 +66,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
         var sent = (await records.SendAsync(0, 3)).ToList();
         await records.WaitUploadedAsync(sent);
 
-        // What the leader takes alone is gone with it: the other copy leads from where it was.
+        // Records that only the leader has are lost with it, and the other replica becomes the leader with its shorter log.
         await kafka.KillAsync(3);
         await admin.InSyncAsync(Cluster.Feed, 2);
         sent.AddRange(await records.SendAsync(0, 5));
@@ -76,7 +76,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
         sent.AddRange(await records.SendAsync(0, 2));
         await records.WaitUploadedAsync(sent);
 
-        // The same the other way round, and the log has outgrown the node's position before that reads again.
+        // Repeats the failure with the brokers swapped. This time the log grows past the node's position before the node reads again.
         await kafka.RestartAsync(2);
         await admin.InSyncAsync(Cluster.Feed, 2, 3);
         await kafka.KillAsync(2);
@@ -98,7 +98,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
         await records.WaitUploadedAsync(sent);
         node.Logged("beyond the end").ShouldBeGreaterThan(1, cluster.State());
 
-        // Who has paused meanwhile sees it too, though its client has had time to learn of the new leader.
+        // A paused consumer also detects the truncation, although its client has had time to learn of the new leader.
         await resting.Resume(feed);
         await Wait.UntilAsync(() => sink.Lost == end, Limit, () => $"position {end} of {feed} is told to be lost, not {sink.Lost}; {sink.Read} was read");
         sink.Read.ShouldBe(end - 1);

@@ -36,7 +36,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
         await records.WaitUploadedAsync(sent);
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
 
-        // Everything is older than a millisecond.
+        // Every record is older than one millisecond, so retention deletes all of them.
         await admin.ConfigureAsync(Cluster.Feed, "retention.ms", "1");
         await Wait.UntilAsync(async () => await admin.RangeAsync(Cluster.Feed, 0) is var (first, end) && first == end, Limit,
             () => $"retention empties {Cluster.Feed}");
@@ -57,11 +57,11 @@ public sealed class ChangedLogTests(SharedKafka kafka)
                 && health.GetProperty("problems").ToString().Contains("trimmed", StringComparison.Ordinal),
             Limit, () => $"the node says what is trimmed; {cluster.State()}");
         await node.PostAsync("api/v1/positions", $$"""{"topic": "{{Cluster.Feed}}", "to": "earliest", "by": "the test"}""");
-        // The last of those that came while the node was away is there still; whether others are read again is the operator's affair.
+        // The last record sent during the downtime still exists. Whether other records are read again depends on the operator's choice.
         await Wait.UntilAsync(() => records.Uploaded().Contains(away[^1]), Limit, cluster.State);
         records.Uploaded().ShouldNotContain(away[0]);
 
-        // Retention is quicker than the node that is to go where an operator said.
+        // Retention deletes the offset that an operator chose before the node seeks to it.
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
         await using (var store = new SqliteCheckpointStore(cluster.Database))
         {
@@ -110,14 +110,14 @@ public sealed class ChangedLogTests(SharedKafka kafka)
         var sent = (await records.SendAsync(0, 3)).ToList();
         await records.WaitUploadedAsync(sent);
 
-        // The new log grows beyond the old one at once: its length does not tell that it is another.
+        // The new log immediately grows beyond the old one, so its length does not reveal the re-creation.
         await admin.DeleteAsync(Cluster.Feed);
         await admin.CreateAsync(Cluster.Feed, Cluster.Partitions);
         using var others = new CountedRecords(cluster, from: 100);
         sent.AddRange(await others.SendAsync(0, 10));
         await records.WaitUploadedAsync(sent);
 
-        // The same while nobody reads.
+        // Re-creates the topic again, this time while no node is running.
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
         await admin.DeleteAsync(Cluster.Feed);
         await admin.CreateAsync(Cluster.Feed, Cluster.Partitions);

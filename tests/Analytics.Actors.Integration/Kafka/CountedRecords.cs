@@ -17,7 +17,7 @@ internal sealed class CountedRecords : IDisposable
     private readonly IProducer<Null, string> producer;
     private int last;
 
-    /// <param name="transactions">The producer's transactional id; null: it writes without transactions.</param>
+    /// <param name="transactions">The producer's transactional id, or null to write without transactions.</param>
     /// <param name="from">The first number.</param>
     public CountedRecords(Cluster cluster, string? transactions = null, int from = 1)
     {
@@ -27,7 +27,7 @@ internal sealed class CountedRecords : IDisposable
         if (transactions is not null) producer.InitTransactions(Limit);
     }
 
-    /// <summary>Writes so many records to a partition; their numbers.</summary>
+    /// <summary>Writes records to a partition and returns their numbers.</summary>
     public async Task<IReadOnlyList<int>> SendAsync(int partition, int count = 1)
     {
         List<int> numbers = [];
@@ -39,7 +39,7 @@ internal sealed class CountedRecords : IDisposable
         return numbers;
     }
 
-    /// <summary>Writes one record of so many stations; their numbers, and the id of the batch that it opens.</summary>
+    /// <summary>Writes one record with the given number of stations. Returns the stations' numbers and the id of the batch that the record opens.</summary>
     public async Task<(IReadOnlyList<int> Numbers, string Batch)> SendOneAsync(int partition, int stations)
     {
         var numbers = Enumerable.Range(0, stations).Select(_ => Interlocked.Increment(ref last)).ToList();
@@ -48,7 +48,7 @@ internal sealed class CountedRecords : IDisposable
         return (numbers, $"{Cluster.Feed}:{partition}:{sent.Offset.Value}");
     }
 
-    /// <summary>Writes in a transaction, to the partitions one after the other, which is then committed or aborted.</summary>
+    /// <summary>Writes one record to each listed partition in a single transaction, and then commits or aborts the transaction.</summary>
     public async Task<IReadOnlyList<int>> SendTogetherAsync(bool isCommitted, params int[] partitions)
     {
         producer.BeginTransaction();
@@ -69,7 +69,7 @@ internal sealed class CountedRecords : IDisposable
 
     public void Dispose() => producer.Dispose();
 
-    /// <summary>The numbers that have come back, repeats of an upload dropped by origin.</summary>
+    /// <summary>Returns the uploaded numbers. Uploads are deduplicated by origin.</summary>
     public List<int> Uploaded() =>
     [
         .. cluster.Reader.Records.Where(record => record.Topic == Cluster.Evaluation).DistinctBy(record => record.Origin)

@@ -17,7 +17,7 @@ public class DemoOnKafkaTests
         await using var kafka = await KafkaServer.StartAsync(distribution);
         using var folder = new TestFolder();
         var left = new HashSet<string>();
-        // What the first one leaves must not disturb the second.
+        // The leftovers of the first run must not affect the second run.
         for (var run = 1; run <= 2; run++)
         {
             DemoReports.CheckPassed(

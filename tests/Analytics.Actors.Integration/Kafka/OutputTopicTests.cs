@@ -10,7 +10,7 @@ public sealed class OutputTopicTests(SharedKafka kafka)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    // A client that waits for its usual look at topics would take minutes.
+    // A client that waited for its regular metadata refresh would take minutes.
     private static readonly TimeSpan TakenUpWithin = TimeSpan.FromSeconds(20);
 
     [RealKafkaFact]
@@ -34,7 +34,7 @@ public sealed class OutputTopicTests(SharedKafka kafka)
         await SaysAsync(cluster, node, $"Topic {Cluster.Guidance} was deleted", "Create it with 4 partitions", Limit);
         admin.Topics().ShouldNotContainKey(Cluster.Guidance, "the node had it made");
 
-        // As brokers make it for whoever else asks for it.
+        // Imitates a broker that auto-creates the topic for another client.
         await admin.CreateAsync(Cluster.Guidance, 1);
         await SaysAsync(cluster, node, Cluster.Guidance, "re-created with fewer partitions", Limit);
         await admin.GrowAsync(Cluster.Guidance, Cluster.Partitions);

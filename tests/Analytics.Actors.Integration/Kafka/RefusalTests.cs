@@ -28,7 +28,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         await IsDeadLetterAsync(cluster, large);
         await records.WaitUploadedAsync(sent);
 
-        // Even the time of now is older than that when the broker looks.
+        // With a limit of 0 ms, even a current timestamp is too old when the broker checks it.
         await admin.ConfigureAsync(Cluster.Evaluation, "message.timestamp.before.max.ms", "0");
         await IsDeadLetterAsync(cluster, await records.SendOneAsync(1, stations: 2));
         await admin.ConfigureAsync(Cluster.Evaluation, "message.timestamp.before.max.ms", "3600000");
@@ -53,7 +53,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         await records.WaitUploadedAsync(sent);
         await IsHealthyAsync(cluster, node);
 
-        // Taken back while it reads.
+        // Revokes the ACL while the node is reading.
         await admin.RevokeAsync(User, ResourceType.Topic, Cluster.Feed, AclOperation.Read);
         await IsNamedAsync(cluster, node, Cluster.Feed);
         sent.AddRange(await records.SendAsync(0, 3));
@@ -114,7 +114,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         (await node.PostAsync("api/v1/config/apply", order)).GetProperty("applied").GetBoolean().ShouldBeTrue();
         admin.Topics()[Extra].ShouldBe(4);
 
-        // Another topic than the new one, since this module has results; it may not be made again.
+        // Deletes an older module's topic, because that module has results. The user is not authorized to re-create the topic.
         await admin.DeleteAsync(Cluster.Guidance);
         var sent = (await records.SendAsync(0)).ToList();
         await Wait.UntilAsync(
@@ -126,7 +126,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         sent.AddRange(await records.SendAsync(1));
         await records.WaitUploadedAsync(sent);
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
-        // A node that starts meanwhile does the same.
+        // A node that starts while the topic is missing also holds back only those results.
         node = cluster.StartNode("node-1");
         sent.AddRange(await records.SendAsync(2));
         await records.WaitUploadedAsync(sent);
@@ -156,7 +156,7 @@ public sealed class RefusalTests(SharedKafka kafka)
             Limit, () => $"health names the topic; {cluster.State()}");
         var sent = (await records.SendAsync(0)).ToList();
         await records.WaitUploadedAsync(sent);
-        // Behind all records: the last one has to be read to be sure.
+        // The time is after all records, so the lookup must read the last record to confirm that.
         var set = await node.PostAsync("api/v1/positions",
             $$"""{"topic": "{{Cluster.Feed}}", "to": "{{DateTimeOffset.UtcNow.AddMinutes(1):yyyy-MM-ddTHH:mm:ssZ}}", "partition": 0, "by": "the test"}""");
         set.ToString().ShouldContain($"{(await admin.RangeAsync(Cluster.Feed, 0)).End}");
@@ -167,7 +167,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
     }
 
-    /// <summary>Nodes come as a user who has all rights to what is their group's, and no other.</summary>
+    /// <summary>Starts a cluster whose nodes authenticate as a user with full rights to the group's own resources and no other rights.</summary>
     private async Task<Cluster> StartAsUserAsync(KafkaAdmin admin)
     {
         await admin.RevokeAllAsync();
@@ -201,7 +201,7 @@ public sealed class RefusalTests(SharedKafka kafka)
         }
     }
 
-    // A right is spoken of as Kafka does, so that it can be looked for.
+    // The messages must use Kafka's own wording, so that users can search for it.
     private static Task IsNamedAsync(Cluster cluster, Cluster.ClusterNode node, string topic)
     {
         var health = "";

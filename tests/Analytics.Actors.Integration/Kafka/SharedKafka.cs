@@ -9,7 +9,7 @@ public sealed class SharedKafka : IAsyncLifetime
 
     internal KafkaServer Server => server ?? throw new InvalidOperationException("only for tests that need a real Kafka");
 
-    // Retention is looked after every few minutes otherwise.
+    // By default, brokers check retention only every few minutes.
     public async Task InitializeAsync()
     {
         if (RealKafka.Current.SkipReason() is null)

@@ -18,7 +18,7 @@ public sealed class TransactionTests(SharedKafka kafka)
     {
         await using var cluster = await Cluster.StartOnAsync(kafka.Server);
         using var records = new CountedRecords(cluster, transactions: "platform");
-        // Partition 2 has nothing but what was aborted.
+        // Partition 2 has only aborted records.
         var sent = (await records.SendTogetherAsync(true, 0, 1)).ToList();
         await records.SendTogetherAsync(false, 0, 2);
         var node = cluster.StartNode("node-1");
@@ -27,7 +27,7 @@ public sealed class TransactionTests(SharedKafka kafka)
         await records.WaitUploadedAsync(sent);
         await ReadToTheEndAsync(cluster, node);
 
-        // The same place is found again, whatever stands before it; and by a time after all records.
+        // A restart finds the position again, even after a marker. So does a seek to a time after all records.
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
         cluster.StartNode("node-1");
         sent.AddRange(await records.SendTogetherAsync(true, 0, 1, 2, 3));
@@ -55,7 +55,7 @@ public sealed class TransactionTests(SharedKafka kafka)
         using var records = new CountedRecords(cluster, "times");
         for (var transaction = 0; transaction < 3; transaction++) await records.SendTogetherAsync(isCommitted: true, 0);
         (await FindAsync(before)).ShouldBe(0);
-        // The last marker is written when its transaction has been answered for.
+        // The last marker is written after the commit of its transaction has been acknowledged.
         await Wait.UntilAsync(
             async () => await FindAsync(DateTimeOffset.UtcNow.AddMinutes(1)) is 6 and var found && found == (await admin.RangeAsync(Cluster.Feed, 0)).End,
             Limit, () => "what comes next is read");
@@ -73,7 +73,7 @@ public sealed class TransactionTests(SharedKafka kafka)
         await records.SendTogetherAsync(false, 1, 2);
         await records.WaitUploadedAsync(sent);
 
-        // Whoever watches the group sees that nothing is left.
+        // The group's committed offsets show no lag to monitoring tools.
         var partitions = Enumerable.Range(0, 3).Select(partition => new Core.TopicPartition(Cluster.Feed, partition)).ToList();
         var ends = new Dictionary<Core.TopicPartition, long>();
         foreach (var partition in partitions) ends[partition] = (await admin.RangeAsync(Cluster.Feed, partition.Partition)).End;

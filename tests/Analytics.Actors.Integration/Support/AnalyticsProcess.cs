@@ -27,10 +27,12 @@ internal sealed class AnalyticsProcess : IDisposable
         process.BeginErrorReadLine();
     }
 
-    /// <summary>The program with benchmarks and published measurements, which the script of a clone starts for them.</summary>
+    /// <summary>
+    /// The workshop program, which has the benchmarks and the published measurements. The script in a repository clone starts it for those commands.
+    /// </summary>
     public static string Workshop => Built("Analytics.Actors.Workshop.dll");
 
-    /// <summary>The program as it is installed, where ANALYTICS_TEST_PROGRAM names that, else as it was built with the tests.</summary>
+    /// <summary>The installed program that ANALYTICS_TEST_PROGRAM names, or else the program that was built with the tests.</summary>
     private static string Tested =>
         Environment.GetEnvironmentVariable("ANALYTICS_TEST_PROGRAM") is { Length: > 0 } installed ? installed : Built("analytics.dll");
 
@@ -46,7 +48,7 @@ internal sealed class AnalyticsProcess : IDisposable
 
     public bool HasExited => process.HasExited;
 
-    /// <summary>Somebody has ended it at once (SIGKILL); it did not decide that itself.</summary>
+    /// <summary>True if the process was ended by SIGKILL.</summary>
     public bool WasKilled => process is { HasExited: true, ExitCode: 128 + 9 };
 
     /// <summary>The process id.</summary>
@@ -55,15 +57,15 @@ internal sealed class AnalyticsProcess : IDisposable
     /// <summary>Starts the program.</summary>
     public static AnalyticsProcess Start(string directory, params IReadOnlyList<string> arguments) => Start(directory, [], arguments);
 
-    /// <summary>The same, with these variables in its environment.</summary>
-    /// <param name="networkNamespace">Where it runs; null: where the test does.</param>
-    /// <param name="program">The analytics.dll of another release, or <see cref="Workshop"/>; null: <see cref="Tested"/>.</param>
+    /// <summary>Starts the program with additional environment variables.</summary>
+    /// <param name="networkNamespace">The network namespace to run in, or null for the test's own namespace.</param>
+    /// <param name="program">The analytics.dll of another release, or <see cref="Workshop"/>. Null selects <see cref="Tested"/>.</param>
     public static AnalyticsProcess Start(
         string directory, IReadOnlyList<(string Name, string Value)> environment, IReadOnlyList<string> arguments, string? networkNamespace = null,
         string? program = null)
     {
         program ??= Tested;
-        // "ip netns exec" becomes the program: the process is the same, and so are its signals.
+        // "ip netns exec" replaces itself with the program, so the process id stays the same and signals reach the program.
         List<string> command = networkNamespace is null ? [] : ["ip", "netns", "exec", networkNamespace];
         // A child inherits the signals that nohup or a background shell ignores, and tests send exactly these signals. "env" also keeps the process id.
         if (Signals.IsIgnored(Signal.Interrupt) || Signals.IsIgnored(Signal.HangUp)) command.AddRange(["env", "--default-signal=INT,HUP"]);
@@ -78,7 +80,7 @@ internal sealed class AnalyticsProcess : IDisposable
             UseShellExecute = false,
         };
         foreach (var argument in command.Skip(1).Concat(arguments)) start.ArgumentList.Add(argument);
-        // What the person who runs the tests has set for a node of theirs must not reach these.
+        // The developer's own node settings must not affect the test processes.
         foreach (var name in start.Environment.Keys.Where(name => name.StartsWith("ANALYTICS__", StringComparison.Ordinal)).ToList())
             start.Environment.Remove(name);
         foreach (var name in new[] { "LOG_LEVEL", "DATA_ANALYSIS_LOG", "DATA_ANALYSIS_CONFIG", "DATABASE_URL", "KAFKA_BOOTSTRAP_SERVERS", CrashPoint.Variable })
@@ -87,7 +89,7 @@ internal sealed class AnalyticsProcess : IDisposable
         return new AnalyticsProcess(new Process { StartInfo = start }, string.Join(' ', arguments));
     }
 
-    /// <summary>The first line of standard output that fits, written already or still to come.</summary>
+    /// <summary>Returns the first matching line of standard output, and waits for it if necessary.</summary>
     public Task<string> LineAsync(Predicate<string> isMeant, TimeSpan limit)
     {
         TaskCompletionSource<string> found;
@@ -101,7 +103,7 @@ internal sealed class AnalyticsProcess : IDisposable
         return Wait.ForAsync(found.Task, limit, () => $"a line of 'analytics {arguments}', which {State()}");
     }
 
-    /// <summary>A line for its standard input; the answer is the next line that fits.</summary>
+    /// <summary>Writes a line to standard input, and returns the first matching line of standard output.</summary>
     public Task<string> AskAsync(string line, Predicate<string> isAnswer, TimeSpan limit)
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -113,7 +115,7 @@ internal sealed class AnalyticsProcess : IDisposable
 
     public void Send(Signal signal) => Signals.Send(process.Id, signal, () => $"'analytics {arguments}' {State()}");
 
-    /// <summary>Waits for the end, with all of the output read; the exit code.</summary>
+    /// <summary>Waits until the process has exited and all its output is captured. Returns the exit code.</summary>
     public async Task<int> ExitAsync(TimeSpan limit)
     {
         using var late = new CancellationTokenSource(limit);
@@ -126,7 +128,7 @@ internal sealed class AnalyticsProcess : IDisposable
             throw new TimeoutException($"not within {limit.TotalSeconds:0.#} s: the end of 'analytics {arguments}', which {State()}");
         }
 
-        // The pipes may hold lines still; both end after the process.
+        // The pipes may still hold lines after the process has exited.
         process.WaitForExit(OutputLimit);
         return process.ExitCode;
     }
@@ -147,7 +149,7 @@ internal sealed class AnalyticsProcess : IDisposable
         process.Dispose();
     }
 
-    // Beside this assembly, where the build puts what it references.
+    // The build copies referenced programs into the folder of this assembly.
     private static string Built(string name)
     {
         var program = Path.Combine(AppContext.BaseDirectory, name);

@@ -24,12 +24,12 @@ internal sealed partial class Cluster : IAsyncDisposable
     public const string Guidance = "MODULE-OUTPUT-STATION_GUIDANCE";
     public const string DeadLetters = Group + ".dead-letters";
 
-    /// <summary>Where the broker runs, and where people sit, on a network of hosts; a node's host has its name.</summary>
+    /// <summary>The host names of the broker and of the operator in a simulated network. A node's host has the node's name.</summary>
     public const string BrokerHost = "broker", OperatorHost = "operator";
 
     private const int ApiPort = 8000;
 
-    // Between hosts nodes answer nobody whom they do not know.
+    // Nodes require authentication for requests from other hosts.
     private const string Token = "integration-tests-of-several-hosts";
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(90);
@@ -61,7 +61,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     private readonly int shards;
     private readonly IReadOnlyList<string> settings =
     [
-        // An embedded broker answers an empty fetch only after this wait, and notices a member that is gone by its session.
+        // The embedded broker responds to an empty fetch only after this wait, and detects a dead member only by its session timeout.
         "kafka.consumer.fetch.wait.max.ms=5", "kafka.consumer.session.timeout.ms=4000", "kafka.consumer.heartbeat.interval.ms=500",
     ];
     private readonly List<ClusterNode> nodes = [];
@@ -76,7 +76,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         Bootstrap = kafka.Bootstrap;
     }
 
-    /// <param name="store">The setting of the store, by the name of a node.</param>
+    /// <param name="store">Returns the store setting for a node name.</param>
     private Cluster(int brokers, Func<TestFolder, string, string> store, HostNetwork? network, int shards)
     {
         this.store = name => store(folder, name);
@@ -96,10 +96,10 @@ internal sealed partial class Cluster : IAsyncDisposable
     public string Pipeline => folder.File("pipeline.json");
     public int ShardCount => shards;
 
-    /// <summary>The nodes' SQLite file, on a real Kafka.</summary>
+    /// <summary>The nodes' SQLite file, which is used with a real Kafka.</summary>
     public string Database => folder.File("cluster.db");
 
-    /// <param name="network">Hosts for the broker and for every node; null: all run on this one.</param>
+    /// <param name="network">The hosts for the broker and for every node, or null to run everything on the local host.</param>
     public static async Task<Cluster> StartAsync(int brokers, Func<TestFolder, string, string> store, HostNetwork? network = null, int shards = Shards)
     {
         var cluster = new Cluster(brokers, store, network, shards);
@@ -120,9 +120,9 @@ internal sealed partial class Cluster : IAsyncDisposable
         }
     }
 
-    /// <summary>On a real Kafka, which has no topics then but those of the pipeline. Nodes share a SQLite file.</summary>
-    /// <param name="readsFeed">The test itself reads what is fed, so that it must not be trimmed.</param>
-    /// <param name="settings">Of the nodes, beside what all have; they win.</param>
+    /// <summary>Starts a cluster on a real Kafka, and replaces all its topics with those of the pipeline. The nodes share a SQLite file.</summary>
+    /// <param name="readsFeed">True if the test's reader also consumes the feed topic, which must then not be trimmed.</param>
+    /// <param name="settings">Additional node settings, which override the common ones.</param>
     public static async Task<Cluster> StartOnAsync(KafkaServer kafka, string pipeline = PipelineText, bool readsFeed = true, params string[] settings)
     {
         var cluster = new Cluster(kafka, pipeline, ["kafka.consumer.session.timeout.ms=6000", .. settings]);
@@ -143,12 +143,12 @@ internal sealed partial class Cluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a node, or one that has ended once more; it is not waited for.</summary>
+    /// <summary>Starts a new node or restarts a node that has exited. Does not wait for the node.</summary>
     /// <param name="crashAt">See <see cref="CrashPoint.Variable"/>.</param>
-    /// <param name="store">The setting of a store that is not the others'.</param>
+    /// <param name="store">The store setting, if this node uses a different store than the other nodes.</param>
     /// <param name="program">See
     /// <see cref="AnalyticsProcess.Start(string, IReadOnlyList{ValueTuple{string, string}}, IReadOnlyList{string}, string?, string?)"/>.</param>
-    /// <param name="more">Settings of this node alone.</param>
+    /// <param name="more">Settings for this node only.</param>
     public ClusterNode StartNode(string name, string? crashAt = null, string? store = null, string? program = null, params IReadOnlyList<string> more)
     {
         var found = nodes.Find(node => node.Name == name);
@@ -169,7 +169,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         return found;
     }
 
-    /// <summary>Changes the number of shards while no node runs; returns what the verb said.</summary>
+    /// <summary>Changes the number of shards while no node runs. Returns the command's output.</summary>
     public async Task<string> ReshardAsync(int count)
     {
         using var verb = AnalyticsProcess.Start(folder.Path, ["store", "reshard", Text(count), .. SettingsOf("reshard", null, [])]);
@@ -178,8 +178,8 @@ internal sealed partial class Cluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts nodes again that could not start because the database was away, as a supervisor does. One that ended by itself
-    /// after its start is a failure, and stays ended.
+    /// Restarts nodes that could not start because the database was unavailable, as a supervisor would. A node that exited after a successful start is a
+    /// failure and is not restarted.
     /// </summary>
     public void Supervise()
     {
@@ -210,7 +210,7 @@ internal sealed partial class Cluster : IAsyncDisposable
                 + $"which\n{string.Join('\n', on.Select(node => $"{node.Name} {node.Process.State()}"))}");
     }
 
-    /// <summary>Waits until so many uploads of the last module are out: records have gone all the way.</summary>
+    /// <summary>Waits until the last module has produced this many uploads, which shows that records are processed end to end.</summary>
     public Task UploadedAsync(int uploads, TimeSpan limit) => Wait.UntilAsync(
         () => Reader.CountOf(Guidance) >= uploads, limit, () => $"{uploads} uploads to {Guidance}; {State()}");
 
@@ -255,7 +255,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         return all.SelectMany(setting => new[] { "--set", setting });
     }
 
-    // At every host the brokers are on 127.0.0.1, as they say themselves; between the hosts their ports are on the address of theirs.
+    // The brokers advertise 127.0.0.1, so every host forwards those ports. Between hosts, the ports are on the address of the broker's host.
     private void Forward(string? host, HostNetwork hosts)
     {
         foreach (var port in Bootstrap.Split(',').Select(broker => int.Parse(broker.Split(':')[1], CultureInfo.InvariantCulture)))
@@ -279,7 +279,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     /// <summary>One node of the cluster, across all restarts of its process.</summary>
     internal sealed partial class ClusterNode(string name, HttpClient http) : IDisposable
     {
-        // Lines of the processes before this one.
+        // The output lines of the node's earlier processes.
         private readonly List<string> earlier = [];
         private AnalyticsProcess? process;
         private Uri? api;
@@ -287,15 +287,15 @@ internal sealed partial class Cluster : IAsyncDisposable
         public string Name => name;
         public AnalyticsProcess Process => process ?? throw new InvalidOperationException($"{name} was not started");
 
-        /// <summary>Where its process is to die; null: nowhere.</summary>
+        /// <summary>The crash point of the node's process, or null if it has none.</summary>
         public string? CrashAt { get; private set; }
 
         public bool CouldNotStart => process is { HasExited: true } && process.Errors.Contains("The node could not start", StringComparison.Ordinal);
 
-        /// <summary>How many lines of its log hold this.</summary>
+        /// <summary>Returns the number of log lines of the current process that contain the text.</summary>
         public int Logged(string text) => Process.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));
 
-        /// <summary>Every line of all its processes, in their order.</summary>
+        /// <summary>The output lines of all the node's processes, in order.</summary>
         public IEnumerable<string> AllLines => earlier.Concat(Process.Output.Split('\n'));
 
         public void Attach(AnalyticsProcess started, string? crashAt)
@@ -306,7 +306,7 @@ internal sealed partial class Cluster : IAsyncDisposable
             api = null;
         }
 
-        /// <summary>The shards that it runs, as it says itself; none where it does not answer.</summary>
+        /// <summary>Returns the shards that the node reports as running, or an empty list if the node does not respond.</summary>
         public async Task<IReadOnlyList<int>> RunningShardsAsync()
         {
             if (await GetAsync("api/v1/shards?scope=node") is not { ValueKind: JsonValueKind.Array } shards) return [];
@@ -345,7 +345,10 @@ internal sealed partial class Cluster : IAsyncDisposable
             return await Process.ExitAsync(StartLimit);
         }
 
-        /// <summary>SIGTERM. Returns how many processes librdkafka aborted instead (its issue 4312): 1 or 0; any other end is a fault.</summary>
+        /// <summary>
+        /// Stops the node with SIGTERM. Returns 1 if librdkafka aborted the process (librdkafka issue 4312), and 0 for a clean exit. Any other exit fails
+        /// the test.
+        /// </summary>
         public async Task<int> StopAsync()
         {
             var exit = await EndAsync(Signal.Terminate);

@@ -59,7 +59,7 @@ internal static class DemoReports
         new[] { "load_prediction", "evaluation_model" }.ShouldBeSubsetOf(Modules(report));
     }
 
-    // Those with stations that had all that the module requires.
+    // Returns the modules for which at least one station had all required input.
     private static List<string> Modules(JsonElement report) =>
         [.. report.GetProperty("modules").EnumerateArray().Where(module => module.GetProperty("ready_stations").GetInt32() > 0)
             .Select(module => module.GetProperty("module").GetString()!)];

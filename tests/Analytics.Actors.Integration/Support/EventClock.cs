@@ -22,7 +22,7 @@ internal sealed class EventClock(DateTimeOffset start) : TimeProvider
         }
     }
 
-    /// <summary>Moves forward; a time that has passed already changes nothing.</summary>
+    /// <summary>Advances the clock. A time in the past is ignored.</summary>
     public void MoveTo(DateTimeOffset time)
     {
         lock (gate)

@@ -24,8 +24,8 @@ internal sealed class Forwarder : IDisposable
     private volatile bool isCut;
     private long delayTicks;
 
-    /// <param name="listenAt">The host that it listens at; null: this process's own.</param>
-    /// <param name="connectAt">The host that it connects from.</param>
+    /// <param name="listenAt">The host to listen on, or null for this process's own host.</param>
+    /// <param name="connectAt">The host to connect from.</param>
     public Forwarder(HostNetwork network, string? listenAt, IPEndPoint address, string? connectAt, IPEndPoint target)
     {
         (this.network, this.connectAt, this.target) = (network, connectAt, target);
@@ -36,25 +36,25 @@ internal sealed class Forwarder : IDisposable
         _ = AcceptAsync();
     }
 
-    /// <summary>How long everything takes longer, each way.</summary>
+    /// <summary>The added latency in each direction.</summary>
     public TimeSpan Delay
     {
         set => Volatile.Write(ref delayTicks, (long)(value.TotalSeconds * Stopwatch.Frequency));
     }
 
-    /// <summary>What clients say is kept back, while answers go through; given out when it ends.</summary>
+    /// <summary>True to hold back requests while responses still pass. The held requests are delivered when this is set to false.</summary>
     public bool HoldsRequests
     {
         set => Hold(ref requestsFlow, value);
     }
 
-    /// <summary>What the server says is kept back, while requests go through.</summary>
+    /// <summary>True to hold back responses while requests still pass.</summary>
     public bool HoldsResponses
     {
         set => Hold(ref answersFlow, value);
     }
 
-    /// <summary>Closes every connection, and each new one at once.</summary>
+    /// <summary>True to close all connections, and to close each new connection immediately.</summary>
     public bool IsCut
     {
         set
@@ -118,7 +118,7 @@ internal sealed class Forwarder : IDisposable
         }
         catch (Exception broken) when (broken is SocketException or ObjectDisposedException or OperationCanceledException)
         {
-            // One side is gone: so is the other.
+            // If one side disconnects, the other side is closed too.
         }
         finally
         {
@@ -147,7 +147,7 @@ internal sealed class Forwarder : IDisposable
         }
         catch
         {
-            // Ends the other direction too.
+            // Closing both sockets also ends the copy in the other direction.
             from.Dispose();
             to.Dispose();
             throw;

@@ -51,7 +51,7 @@ internal sealed partial class HostNetwork : IDisposable
                 Ip("-n", at, "link", "set", "eth0", "up");
                 Ip("-n", Namespace(Router), "address", "add", $"{subnet}.1/24", "dev", link);
                 Ip("-n", Namespace(Router), "link", "set", link, "up");
-                // Only towards the other hosts: a question to a name server elsewhere fails at once, and not after seconds.
+                // The route covers only the other hosts, so a query to an external DNS server fails immediately instead of timing out.
                 Ip("-n", at, "route", "add", "198.18.0.0/15", "via", $"{subnet}.1");
             }
 
@@ -64,7 +64,7 @@ internal sealed partial class HostNetwork : IDisposable
         }
     }
 
-    /// <summary>Why there can be no such network here; null where there can.</summary>
+    /// <summary>Returns why network namespaces are unavailable on this machine, or null if they are available.</summary>
     public static string? Missing()
     {
         var name = Text($"{NamePrefix}{Environment.ProcessId}-trial");
@@ -81,7 +81,7 @@ internal sealed partial class HostNetwork : IDisposable
         }
     }
 
-    /// <summary>The host's namespace as <c>ip netns exec</c> wants it.</summary>
+    /// <summary>Returns the name of the host's namespace, for <c>ip netns exec</c>.</summary>
     public string Namespace(string host) => Text($"{NamePrefix}{Environment.ProcessId}-{number}-{host}");
 
     public IPAddress Address(string host) => IPAddress.Parse(Text($"198.18.{Index(host) + 1}.2"));
@@ -92,13 +92,13 @@ internal sealed partial class HostNetwork : IDisposable
 
     public void AllowPackets(string from, string to) => Ip("-n", Namespace(Router), "rule", "delete", "priority", Rule(from, to));
 
-    /// <summary>A socket of that host, for TCP; null: of this process's own.</summary>
+    /// <summary>Creates a TCP socket on the host. Null selects this process's own host.</summary>
     public Socket NewSocket(string? host)
     {
         if (host is null) return new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         Socket? made = null;
         Exception? failure = null;
-        // A socket belongs for ever to the namespace of the thread that makes it, so a thread goes there to make it.
+        // A socket always belongs to the namespace of the thread that created it, so a separate thread enters the namespace to create it.
         var thread = new Thread(() =>
         {
             try
@@ -118,7 +118,7 @@ internal sealed partial class HostNetwork : IDisposable
         return made ?? throw new InvalidOperationException($"no socket in {Namespace(host)}: {failure!.Message}", failure);
     }
 
-    /// <summary>A client whose connections begin at that host.</summary>
+    /// <summary>Creates an HTTP client whose connections originate from the host.</summary>
     public HttpClient NewHttpClient(string host, TimeSpan timeout) => new(new SocketsHttpHandler
     {
         ConnectCallback = async (context, cancellation) =>
@@ -140,14 +140,14 @@ internal sealed partial class HostNetwork : IDisposable
         Timeout = timeout,
     };
 
-    /// <summary>Ends every process in the hosts, and removes them.</summary>
+    /// <summary>Kills all processes on the hosts and removes the hosts.</summary>
     public void Dispose() => janitor.Dispose();
 
     private int Index(string host) => hosts.IndexOf(host) is var index and >= 0 ? index : throw new ArgumentException($"there is no host {host}");
 
     private string Rule(string from, string to) => Text($"{100 + Index(from) * 100 + Index(to)}");
 
-    // Of a run whose janitor was killed as well.
+    // Removes the namespaces of earlier runs whose janitor was killed too.
     private static void RemoveLeftovers()
     {
         if (!Directory.Exists("/run/netns")) return;

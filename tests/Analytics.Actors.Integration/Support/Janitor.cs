@@ -9,7 +9,7 @@ namespace Analytics.Actors.Integration.Support;
 /// </summary>
 internal sealed class Janitor : IDisposable
 {
-    // A process id may have been given to somebody else since: only ours is ended.
+    // A process id may have been reused, so the script checks the command line before it kills a process.
     private const string Script = """
         while read -r kind name; do
           case $kind in
@@ -40,27 +40,26 @@ internal sealed class Janitor : IDisposable
 
     public Janitor()
     {
-        // A session of its own: an interrupt at the terminal must not reach it.
+        // The shell runs in its own session, so that an interrupt from the terminal does not reach it.
         var start = new ProcessStartInfo("setsid") { RedirectStandardInput = true, RedirectStandardError = true, UseShellExecute = false };
         foreach (var argument in (string[])["sh", "-c", Script]) start.ArgumentList.Add(argument);
         shell = Process.Start(start)!;
         shell.BeginErrorReadLine();
     }
 
-    /// <summary>Has a process of <c>analytics</c> killed that is still there when this process ends.</summary>
+    /// <summary>Registers an <c>analytics</c> process to be killed if it still runs when this process exits.</summary>
     public static void Watch(Process process) => OfThisProcess.Value.Send($"process {process.Id.ToString(CultureInfo.InvariantCulture)}");
 
-    /// <summary>Has a network namespace removed with all processes in it.</summary>
+    /// <summary>Registers a network namespace to be removed, together with all its processes.</summary>
     public void WatchNamespace(string name) => Send($"namespace {name}");
 
     /// <summary>
-    /// Has a test's folder removed that is still there when this process ends, and before it every process whose command line
-    /// names a file in it.
+    /// Registers a test's folder to be removed when this process exits. Every process whose command line names a file in the folder is killed first.
     /// </summary>
-    /// <param name="folder">Its name is the test's alone, and has no spaces.</param>
+    /// <param name="folder">A path that is unique to the test and contains no spaces.</param>
     public static void WatchFolder(string folder) => OfThisProcess.Value.Send($"folder {folder}");
 
-    /// <summary>Clears everything away now.</summary>
+    /// <summary>Cleans up all registered resources immediately.</summary>
     public void Dispose()
     {
         shell.StandardInput.Close();

@@ -12,7 +12,7 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
     private readonly IAdminClient client = new AdminClientBuilder(new Dictionary<string, string> { ["bootstrap.servers"] = bootstrapServers }).Build();
 
     /// <summary>Creates a topic with the brokers' default replication factor.</summary>
-    /// <param name="settings">Kafka's options of topics.</param>
+    /// <param name="settings">Kafka topic configuration entries.</param>
     public async Task CreateAsync(string topic, int partitions, params (string Name, string Value)[] settings)
     {
         await client.CreateTopicsAsync([new TopicSpecification
@@ -23,14 +23,14 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
         await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == partitions, Limit, () => $"{topic} has {partitions} partitions with leaders");
     }
 
-    /// <summary>Makes a topic of one partition with its copies on these brokers; the first one leads.</summary>
+    /// <summary>Creates a topic with one partition whose replicas are on these brokers. The first broker is the leader.</summary>
     public async Task CreateOnAsync(string topic, params IReadOnlyList<int> brokers)
     {
         await client.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = 1, ReplicasAssignments = new() { [0] = [.. brokers] } }]);
         await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == 1, Limit, () => $"{topic} has a leader");
     }
 
-    /// <summary>Adds partitions to a topic, up to so many.</summary>
+    /// <summary>Increases a topic's partition count to this number.</summary>
     public async Task GrowAsync(string topic, int partitions)
     {
         await client.CreatePartitionsAsync([new PartitionsSpecification { Topic = topic, IncreaseTo = partitions }]);
@@ -41,7 +41,7 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
     public IReadOnlyList<int> ReplicasOf(string topic) =>
         [.. client.GetMetadata(Limit).Topics.Single(described => described.Topic == topic).Partitions.Select(partition => partition.Replicas.Length)];
 
-    /// <summary>Waits until these brokers have all that each partition holds, and no other one has.</summary>
+    /// <summary>Waits until exactly these brokers are the in-sync replicas of every partition.</summary>
     public Task InSyncAsync(string topic, params IReadOnlyList<int> brokers) => Wait.UntilAsync(
         () => client.GetMetadata(topic, Limit).Topics.Single().Partitions.All(partition => partition.InSyncReplicas.Order().SequenceEqual(brokers.Order())),
         Limit, () => $"{topic} is in sync on {string.Join(", ", brokers)}");
@@ -53,10 +53,10 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
         await Wait.UntilAsync(() => !Topics().Keys.Any(topics.Contains), Limit, () => $"{string.Join(", ", topics)} are deleted");
     }
 
-    /// <summary>Removes every topic but Kafka's own.</summary>
+    /// <summary>Deletes all topics except Kafka's internal topics.</summary>
     public Task DeleteAllAsync() => DeleteAsync(Topics().Keys.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal)).ToList());
 
-    /// <summary>Changes an option of a topic that is there.</summary>
+    /// <summary>Changes a configuration entry of an existing topic.</summary>
     public Task ConfigureAsync(string topic, string name, string value) => client.IncrementalAlterConfigsAsync(new()
     {
         [new ConfigResource { Type = ResourceType.Topic, Name = topic }] =
@@ -66,7 +66,7 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
     /// <summary>Removes the records before an offset, as retention does.</summary>
     public Task TrimAsync(string topic, int partition, long before) => client.DeleteRecordsAsync([new TopicPartitionOffset(topic, partition, before)]);
 
-    /// <summary>Gives a user rights to what has this name, or a name that begins so.</summary>
+    /// <summary>Creates ACLs that allow a user these operations on all resources with this name prefix.</summary>
     public Task GrantAsync(string user, ResourceType type, string name, params AclOperation[] operations) =>
         client.CreateAclsAsync(Rights(user, type, name, operations));
 
@@ -84,11 +84,11 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
         },
     ]);
 
-    /// <summary>The log's first offset and its end.</summary>
+    /// <summary>Returns the log start offset and the log end offset.</summary>
     public async Task<(long First, long End)> RangeAsync(string topic, int partition) =>
         (await OffsetAsync(topic, partition, OffsetSpec.Earliest()), await OffsetAsync(topic, partition, OffsetSpec.Latest()));
 
-    /// <summary>The consumer groups that brokers remember.</summary>
+    /// <summary>Lists the consumer groups that the brokers know.</summary>
     public async Task<IReadOnlyList<string>> GroupsAsync() => [.. (await client.ListConsumerGroupsAsync()).Valid.Select(group => group.GroupId)];
 
     public void Dispose() => client.Dispose();
@@ -113,7 +113,7 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
         Entry = new AccessControlEntry { Principal = $"User:{user}", Host = "*", Operation = operation, PermissionType = AclPermissionType.Allow },
     });
 
-    // Partitions with a leader, by topic.
+    // Returns the number of partitions that have a leader, by topic.
     public Dictionary<string, int> Topics() =>
         client.GetMetadata(Limit).Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count(partition => partition.Leader >= 0));
 }

@@ -48,11 +48,11 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
 
     private string Pipeline => folder.File("pipeline.json");
 
-    /// <param name="environment">More variables of the node's environment.</param>
+    /// <param name="environment">Additional environment variables for the node.</param>
     public static Task<NodeProcesses> StartAsync(params IReadOnlyList<(string Name, string Value)> environment) => StartAsync(true, environment);
 
     /// <param name="hasHistory">False removes the result history from the shipped pipeline.</param>
-    /// <param name="environment">More variables of the node's environment.</param>
+    /// <param name="environment">Additional environment variables for the node.</param>
     public static async Task<NodeProcesses> StartAsync(bool hasHistory, params IReadOnlyList<(string Name, string Value)> environment)
     {
         var processes = new NodeProcesses(environment, hasHistory);
@@ -75,7 +75,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the node, or the next one on the same database, and waits until it says that it is ready and healthy.</summary>
+    /// <summary>Starts or restarts the node on the same database, and waits until it reports that it is ready and healthy.</summary>
     public async Task StartNodeAsync()
     {
         var isRestart = node is not null;
@@ -84,7 +84,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         [
             $"group={Group}", "nodeId=itp-1", $"pipeline={Pipeline}", $"shards={Shards}", $"store.path={Database}", $"kafka.bootstrapServers={Bootstrap}",
             "http.port=0", "metrics.port=0", "log.format=json", "stopDeadlineSeconds=20", $"executors={(isRestart ? 2 : 3)}",
-            // An embedded broker answers an empty fetch only after this wait, and notices a member that is gone by its session.
+            // The embedded broker responds to an empty fetch only after this wait, and detects a dead member only by its session timeout.
             "kafka.consumer.fetch.wait.max.ms=2", "kafka.consumer.session.timeout.ms=4000", "kafka.consumer.heartbeat.interval.ms=500",
         ];
         node = AnalyticsProcess.Start(folder.Path, environment, ["node", .. settings.SelectMany(setting => new[] { "--set", setting })]);
@@ -112,7 +112,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     /// <summary>Formats the start of an hour as stations do: without an offset, in the time zone of the shipped pipeline.</summary>
     public static string LocalHour(DateTimeOffset time) => time.ToOffset(TimeSpan.FromHours(8)).ToString("yyyy-MM-dd HH:00:00", CultureInfo.InvariantCulture);
 
-    /// <summary>host:port of the node's API, as verbs take it.</summary>
+    /// <summary>The host:port of the node's API, in the form that commands accept.</summary>
     public string Address => api!.Authority;
 
     /// <summary>Returns the JSON body of a GET request with any status code, because an unhealthy node answers /health with 503.</summary>
@@ -131,14 +131,14 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     [GeneratedRegex(@"http://[0-9.]+:[0-9]+/")]
     private static partial Regex ApiAddress();
 
-    /// <summary>SIGTERM: the exit code.</summary>
+    /// <summary>Stops the node with SIGTERM and returns its exit code.</summary>
     public async Task<int> StopNodeAsync()
     {
         Node.Send(Signal.Terminate);
         return await Node.ExitAsync(StopLimit);
     }
 
-    /// <summary>SIGKILL: nothing of it goes on.</summary>
+    /// <summary>Kills the node with SIGKILL and waits until it has exited.</summary>
     public async Task KillNodeAsync()
     {
         Node.Send(Signal.Kill);
@@ -159,7 +159,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         folder.Dispose();
     }
 
-    /// <summary>Writes the pipeline's file anew.</summary>
+    /// <summary>Rewrites the pipeline file.</summary>
     public void ChangePipeline(Func<string, string> change) => File.WriteAllText(Pipeline, change(File.ReadAllText(Pipeline)));
 
     private static void WritePipeline(string file, bool hasHistory)

@@ -66,7 +66,7 @@ internal sealed class PythonRun : IAsyncDisposable
 
     public string File(string name) => folder.File(name);
 
-    /// <summary>What the module answers for one station.</summary>
+    /// <summary>Sends a record for one station and returns the value <c>n</c> of the module's result.</summary>
     public async Task<int> AskAsync()
     {
         var sent = await Producer.SendAsync("MEASURED", null, """[{"stationId":"s1"}]""");
@@ -77,10 +77,12 @@ internal sealed class PythonRun : IAsyncDisposable
         return upload!.Value.GetProperty("stations")[0].GetProperty("n").GetInt32();
     }
 
-    /// <summary>Each once: a producer may have written one again, whose origin tells.</summary>
+    /// <summary>Returns the uploads, deduplicated by origin because a producer may have written one twice.</summary>
     public IReadOnlyList<JsonElement> Uploads() => [.. Reader.Records.DistinctBy(record => record.Origin).Select(record => JsonDocument.Parse(record.Value).RootElement)];
 
-    /// <summary>A record of one station every few milliseconds: the p99 from its acknowledgement to its upload read back.</summary>
+    /// <summary>
+    /// Sends a single-station record every few milliseconds. Returns the p99 latency from a record's acknowledgement until its upload is read.
+    /// </summary>
     public async Task<TimeSpan> FlowAsync(TimeSpan duration, bool withHanging)
     {
         List<Task<Acknowledged>> sent = [];

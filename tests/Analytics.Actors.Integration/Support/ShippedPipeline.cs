@@ -10,6 +10,6 @@ internal static class ShippedPipeline
         File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "cluster-config", "pipeline.json")),
         documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true })!;
 
-    /// <summary>One of its modules.</summary>
+    /// <summary>Returns the declaration of a module in the pipeline.</summary>
     public static JsonObject Module(this JsonNode pipeline, string name) => pipeline["modules"]![name]!.AsObject();
 }

@@ -16,7 +16,7 @@ internal enum Signal
 /// <summary>Sends signals to processes that tests have started.</summary>
 internal static partial class Signals
 {
-    /// <summary>Whoever started the tests has had the signal ignored (nohup), and every process that they start inherits that.</summary>
+    /// <summary>Returns true if the test process ignores the signal, as under nohup. Every process that the tests start inherits that setting.</summary>
     public static bool IsIgnored(Signal signal)
     {
         const string Ignored = "SigIgn:";
@@ -24,7 +24,7 @@ internal static partial class Signals
         return (Convert.ToUInt64(mask, 16) & (1UL << ((int)signal - 1))) != 0;
     }
 
-    /// <param name="state">What is known of the process, for the message where it cannot be sent.</param>
+    /// <param name="state">Describes the process for the error message, if the signal cannot be sent.</param>
     public static void Send(int process, Signal signal, Func<string> state)
     {
         if (Kill(process, (int)signal) != 0)

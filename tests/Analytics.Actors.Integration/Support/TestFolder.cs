@@ -15,7 +15,7 @@ internal sealed class TestFolder : IDisposable
         }
         catch (IOException)
         {
-            // A process that was killed may still let go of its files; the folder lies in the temporary directory.
+            // A killed process may still be releasing its files. The folder is in the temporary directory, so it can stay.
         }
     }
 }

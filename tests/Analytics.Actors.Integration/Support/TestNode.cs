@@ -33,7 +33,7 @@ internal sealed class TestNode : IAsyncDisposable
     public NodeHost Host { get; }
     public CapturedLog Log { get; }
 
-    /// <summary>The pipeline that is shipped, with the modules that need no Python.</summary>
+    /// <summary>Returns the shipped pipeline with its Python modules disabled.</summary>
     public static PipelineConfiguration DefaultPipeline()
     {
         var pipeline = ShippedPipeline.Read();
@@ -46,7 +46,7 @@ internal sealed class TestNode : IAsyncDisposable
         return reading.Configuration ?? throw new InvalidOperationException(string.Join('\n', reading.Problems));
     }
 
-    /// <summary>A broker with every topic of the pipeline.</summary>
+    /// <summary>Starts a broker with all topics of the pipeline.</summary>
     public static EmbeddedBroker StartBroker(PipelineConfiguration pipeline)
     {
         var topics = new Dictionary<string, int>(StringComparer.Ordinal)
@@ -82,7 +82,7 @@ internal sealed class TestNode : IAsyncDisposable
         StopDeadline = TimeSpan.FromSeconds(20),
     };
 
-    /// <summary>Starts a node and waits until it reads and runs everything.</summary>
+    /// <summary>Starts a node and waits until it is ready.</summary>
     public static async Task<TestNode> StartAsync(
         NodeOptions options, PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule>? modules = null, TimeProvider? time = null)
     {
@@ -114,7 +114,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Reads all shards at one moment, which requires a node with one executor.</summary>
     public async Task<T> AskAsync<T>(Func<NodeCore, T> query) => (await Host.Running!.Shards.AskAll(query)).ShouldHaveSingleItem();
 
-    /// <summary>Parts applied per source topic, ever: the marks are kept with the state.</summary>
+    /// <summary>
+    /// Returns the number of applied station events per source topic. The counts survive restarts, because deduplication offsets are checkpointed.
+    /// </summary>
     public async Task<Dictionary<string, long>> AppliedAsync() =>
         (await Host.Running!.Shards.SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog)
             .Select(mark => (mark.Source.Topic, mark.Mark.AppliedCount))))

@@ -38,7 +38,7 @@ internal sealed class TopicReader : IRecordSink, IAsyncDisposable
         get { lock (gate) return records.Count; }
     }
 
-    /// <summary>How many records of a topic have come; fails where some could not be read.</summary>
+    /// <summary>Returns the number of records read from a topic. Fails if any record could not be read.</summary>
     public int CountOf(string topic)
     {
         lock (gate)
@@ -48,7 +48,7 @@ internal sealed class TopicReader : IRecordSink, IAsyncDisposable
         }
     }
 
-    /// <summary>All records so far; fails where some could not be read.</summary>
+    /// <summary>All records read so far. The getter fails if any record could not be read.</summary>
     public IReadOnlyList<ReadRecord> Records
     {
         get

@@ -16,12 +16,12 @@ internal static class Wait
         while (!await condition())
         {
             if (waited.Elapsed > limit) throw new TimeoutException($"not within {limit.TotalSeconds:0.#} s: {what()}");
-            // Who is looked at has work to do: what takes long is looked at less often.
+            // The polling interval grows with the waiting time, so that polling does not slow down the system under test.
             await Task.Delay(TimeSpan.FromTicks(Math.Clamp(waited.Elapsed.Ticks / 20, LeastPause.Ticks, LongestPause.Ticks)));
         }
     }
 
-    /// <summary>The task's result, or a failure that says what did not come.</summary>
+    /// <summary>Returns the task's result. On timeout, fails with a description of what was expected.</summary>
     public static async Task<T> ForAsync<T>(Task<T> task, TimeSpan limit, Func<string> what)
     {
         try

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOnlyList<ShardModel> folds)
 {
-    // What each record must have come to, under the version that routes its offset.
+    // The expected effect of each record under the configuration version that routes its offset.
     private IReadOnlyList<ExpectedRecord> Expected { get; } =
         [.. workload.Expected.Select(record => Workload.Under(cluster.Store.VersionAt(record.Partition, record.Offset), record))];
 
@@ -34,7 +34,7 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
             places.Add(place);
         }
 
-        // What a restored backup took back counts under its new id alone.
+        // Outputs that a restore rolled back count only under the new store id.
         var outputs = Outputs.Distinct(cluster.Log, Workload.SpanOutput, cluster.Settings.EarlierStores)
             .Select(found => workload.UploadAt(cluster.Log, found.Partition, found.Record.Offset));
         foreach (var record in Expected.Concat(outputs))
@@ -50,9 +50,9 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
             CheckChecksum(shards[shard], folds[shard], report);
             foreach (var source in cluster.Sources)
             {
-                // Of a topic that was made again only the state can be compared: what was deleted unread is gone.
+                // For a re-created topic, only the state can be compared, because records that were deleted unread are lost.
                 if (cluster.Log.Incarnation(source) > 0) continue;
-                // Which shard had applied a part before their number changed cannot be told any more: together they have applied all.
+                // After resharding, the shard that applied an earlier event is unknown, so the events of all shards are checked together.
                 var isShared = hasResharded && !Workload.IsGlobal(source.Topic);
                 if (isShared && shard > 0) continue;
                 var applied = (isShared ? folds : [folds[shard]])
@@ -78,7 +78,8 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
     {
         foreach (var (source, places) in fold.Applied)
         {
-            // Of a keyed source there may be two since the number of shards has changed: what its shard has read, and what others had told.
+            // After resharding, a keyed source may have two deduplication offsets: one for what its shard has read, and one for what other shards
+            // forwarded.
             var marks = shard.DedupOffsets.Where(mark => mark.Source == $"p|{source.Topic}|{source.Incarnation}|{source.Partition}"
                 && !mark.Log.Topic.EndsWith("batch-results", StringComparison.Ordinal)).ToList();
             var (count, witness) = (marks.Sum(mark => mark.AppliedCount), marks.Aggregate(0UL, (sum, mark) => sum ^ mark.AppliedHash));
@@ -89,7 +90,7 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
         }
     }
 
-    // A station's records are all in one partition: the last one sent is the last one applied.
+    // All records of a station are in one partition, so the last record sent is the last record applied.
     private void CheckLastValues(Action<Finding> report)
     {
         var last = new Dictionary<(string Topic, string Station), string>();
@@ -107,14 +108,14 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
         {
             var fold = folds[Murmur2.Partition(station, folds.Count)];
             var held = (topic == Workload.Meters ? fold.Meters : fold.States).GetValueOrDefault(station);
-            // Forgotten after its last record: the steering checker looks that nothing is left of it.
+            // The station was forgotten after its last record. CommandChecker verifies that none of its state remains.
             if (held is null && fold.Forgotten.Contains(station)) continue;
             if (Skipped(topic, station) is false && (held ?? "") != value)
                 report(new Finding($"the last record of {topic} that reached station {station} says {held}, the last one sent {value}", station));
         }
     }
 
-    // A record that was skipped may have been applied all the same, by a router that had read it before.
+    // A skipped record may still have been applied if another reader had already read it.
     private bool Skipped(string topic, string station) => Expected.Any(record =>
         record.Partition.Topic == topic && cluster.Checkers.IsSkipped(record.Partition, record.Offset) && record.Events.Any(part => part.Station == station));
 

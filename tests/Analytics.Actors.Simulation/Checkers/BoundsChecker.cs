@@ -10,11 +10,11 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class BoundsChecker(Cluster cluster)
 {
-    // The order to pause may come a moment later than the shards are full, and runs may be under way or late.
+    // The pause request may arrive shortly after the shards are full, and runs may be in flight or delayed.
     private const int ReadsWhileFullMax = 8;
     private const int DeathsMax = 8;
 
-    // A commit that was on its way when the faults ended, and the pauses after its failure, are over by then.
+    // This time covers a commit that was in flight when the faults ended, and the backoff after its failure.
     private const int CheckpointWithinMs = 8_000;
 
     private readonly Dictionary<(object Receiver, TopicPartition Source), (int Count, long LastMs, long Progress)> readWhileFull = [];

@@ -35,7 +35,7 @@ internal sealed class CallChecker(Cluster cluster)
         Take(entry, report);
     }
 
-    /// <summary>The number of shards has changed: stations are in others, as the store has them.</summary>
+    /// <summary>Reloads the station rows from the store after resharding has moved them.</summary>
     public void Resharded()
     {
         var isReleased = released.Values.All(inOrder => inOrder);
@@ -55,7 +55,7 @@ internal sealed class CallChecker(Cluster cluster)
         var key = (process.Name, call.Id.Shard, call.Id.Epoch, OwnerOf(call), call.Module.Name);
         if (!running.TryAdd(key, call.Id))
             report(new Finding($"{process.Name}: call {call.Id} of {call.Module.Name} for {station} begins while {running[key]} runs", station));
-        // Whatever a zombie's rows have become since: nothing that it does commits.
+        // A zombie owner's calls are not checked against the rows, because nothing that it does can commit.
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
         if (call.Module.HandlerOf is not null && !handlerCalls.Contains(call))
             report(new Finding($"{process.Name}: {call.Module.Name} is called for batch {station} before a checkpoint holds its input", station));

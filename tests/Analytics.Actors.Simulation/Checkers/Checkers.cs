@@ -32,15 +32,15 @@ internal sealed class Checkers(Cluster cluster)
     /// <summary>Maps each incarnation of a source partition in the store to its incarnation in the simulated log.</summary>
     public Dictionary<SourcePartition, int> Incarnations { get; } = [];
 
-    /// <summary>The version that an owner of a shard ran, as it took its checkpoints.</summary>
+    /// <summary>The configuration version that each shard owner ran when it took its checkpoints.</summary>
     public Dictionary<(ShardId Shard, Epoch Epoch), long> Versions { get; } = [];
 
-    /// <summary>By which version each record of a source keyed by station was processed: that of the owner who committed it.</summary>
+    /// <summary>The version that processed each record of a keyed source, which is the version of the owner that committed the record.</summary>
     public Dictionary<(TopicPartition Partition, long Offset), long> KeyedVersions { get; } = [];
 
     /// <summary>
-    /// What calls for windows of event time saw, and the entries of it; by when they got their inputs, too: a forgotten station begins its revisions
-    /// anew.
+    /// The input and the entries that each call for an event-time window received. The key includes the input's capture time, because a forgotten station
+    /// restarts its revisions.
     /// </summary>
     public Dictionary<(ShardId Shard, Epoch Epoch, string Station, string Module, EventSpan Span, long InputMs), (string Saw, IReadOnlyList<string> Entries)> Seen { get; } = [];
 
@@ -52,7 +52,7 @@ internal sealed class Checkers(Cluster cluster)
     public long Uploads { get; set; }
     public long Revisions { get; set; }
 
-    /// <summary>What has been found so far; the first ones matter.</summary>
+    /// <summary>The findings so far. The first ones are the most relevant.</summary>
     public IReadOnlyList<Finding> Findings => findings;
 
     public FetchChecker Fetches { get; } = new(cluster);
@@ -86,10 +86,10 @@ internal sealed class Checkers(Cluster cluster)
             case RecordMisplaced misplaced: EventsForwarded += misplaced.PartsSentOn; break;
             case BatchTimedOut: BatchesTimedOut++; break;
             case StationsPassivated passivated: Passivated += passivated.Count; break;
-            // One who has lost the shard and has not heard of it skips nothing that counts.
+            // A skip does not count if the owner has lost the shard and does not know that yet.
             case SourceSkipped skipped when process.Executors.Find(skipped.Shard)?.Epoch == cluster.Store.EpochOf(skipped.Shard):
                 var source = new TopicPartition(skipped.Source.Topic, skipped.Source.Partition);
-                // What its one reader has not read nobody is told.
+                // If the partition has a single reader, all shards miss the records that the reader skipped.
                 Skipped(source, skipped.From, skipped.To, process.Settings.ReaderOf(source) is null ? skipped.Shard : null);
                 break;
             case RecordMissing missing:
@@ -101,7 +101,7 @@ internal sealed class Checkers(Cluster cluster)
         cluster.World.Log(() => $"{process.Name} shard {happened.Shard}: {HistoryText.Of(happened)}");
     }
 
-    /// <summary>The store has another number of shards.</summary>
+    /// <summary>Handles a change of the store's shard count.</summary>
     public void Resharded()
     {
         Outboxes.Resharded();
@@ -123,7 +123,7 @@ internal sealed class Checkers(Cluster cluster)
         open.Committed(committed);
     }
 
-    /// <summary>Windows of event time that modules have still to be called for.</summary>
+    /// <summary>The event-time windows for which a module call is still pending.</summary>
     public IEnumerable<string> OpenWindows => open.All;
 
     public void Landed(TopicPartition partition, StoredRecord record)
@@ -148,8 +148,8 @@ internal sealed class Checkers(Cluster cluster)
 
     public void OnCommitFinished(SimulatedProcess process, IReadOnlyList<ShardId> shards) => bounds.OnCommitFinished(process, shards, Report);
 
-    /// <summary>A shard says that it skips these offsets: what they held may be missing.</summary>
-    /// <param name="shard">Null: all of them.</param>
+    /// <summary>Records that a shard reported skipping these offsets, so their events may be missing.</summary>
+    /// <param name="shard">The affected shard, or null for all shards.</param>
     public void Skipped(TopicPartition partition, long from, long to, ShardId? shard = null)
     {
         for (var offset = from; offset < to; offset++)
@@ -161,8 +161,8 @@ internal sealed class Checkers(Cluster cluster)
 
     public bool HasSkipped => skipped.Count > 0;
 
-    /// <summary>The record was skipped, and that was told: it may have been applied before or not.</summary>
-    /// <param name="shard">Null: any.</param>
+    /// <summary>Returns true if the record was reported as skipped. It may or may not have been applied before the skip.</summary>
+    /// <param name="shard">The shard to check, or null for any shard.</param>
     public bool IsSkipped(TopicPartition partition, long offset, ShardId? shard = null) =>
         skipped.TryGetValue((partition, offset), out var shards) && (shard is null || shards.Contains(null) || shards.Contains(shard));
 

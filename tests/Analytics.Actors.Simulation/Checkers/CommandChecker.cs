@@ -15,7 +15,7 @@ internal sealed class CommandChecker(Cluster cluster)
 
     private readonly HashSet<long> refused = [];
 
-    /// <summary>Orders that were heard to be done.</summary>
+    /// <summary>The number of commands that were reported as done.</summary>
     public long Done { get; private set; }
 
     public static bool IsReason(string reason) => reason is Paused or Forgotten;

@@ -27,7 +27,7 @@ internal sealed class CommittedMessages
 
     public IEnumerable<BatchEnvelope> Batches => All(MessageChannel.Batches).Select(entry => BatchEnvelope.Parser.ParseFrom(entry.Value));
 
-    /// <summary>What was told in a lane behind one sequence, up to another.</summary>
+    /// <summary>Returns a channel's messages with sequence numbers above <paramref name="after"/>, up to and including <paramref name="upTo"/>.</summary>
     public IEnumerable<OutboxEntry> Between(int from, TopicPartition lane, long after, long upTo) =>
         entries.GetValueOrDefault((from, lane), Nothing).Where(entry => entry.Key > after && entry.Key <= upTo).Select(entry => entry.Value);
 

@@ -9,8 +9,8 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class DeadLetterChecker(Cluster cluster, Workload workload)
 {
-    // Faults make answers late and calls fail; a restored store meets answers of its lost future. Refused outputs are the outbox's affair, late
-    // entries that of windows.
+    // Faults cause late outcomes and failed calls, and a restored store receives outcomes of rolled-back work. Rejected outputs and late entries are
+    // covered by the outbox and event-time checkers.
     private static readonly string[] Explained = ["late-answer", "call-failed", "output-refused", "late-entry"];
 
     public void Verify(Action<Finding> report)
@@ -29,7 +29,7 @@ internal sealed class DeadLetterChecker(Cluster cluster, Workload workload)
             _ = Origin.TryParse(record.Origin, out var origin);
             if (reason != "invalid-id" || !expected.Contains(place))
                 report(new Finding($"a dead letter that nothing explains: {letter}", $"{place.Item1}[{place.Item2}]"));
-            // Under another store id an output may come again: it says so.
+            // An output may be repeated under another store id, which its origin shows.
             else if (!seen.Add((origin.Store, place))) report(new Finding($"two dead letters of item {place}", $"{place.Item1}[{place.Item2}]"));
             found.Add(place);
         }
@@ -43,7 +43,7 @@ internal sealed class DeadLetterChecker(Cluster cluster, Workload workload)
 /// <summary>Reads an output topic with deduplication, as an external consumer would.</summary>
 internal static class Outputs
 {
-    /// <param name="earlier">What a restored backup took back counts as never written: the same numbers may come again, in another order.</param>
+    /// <param name="earlier">Outputs that a restore rolled back are ignored, because their sequence numbers may be reused in another order.</param>
     public static IEnumerable<(TopicPartition Partition, StoredRecord Record)> Distinct(SimulatedLog log, string topic, EarlierStores? earlier = null)
     {
         foreach (var partition in log.Partitions.Where(partition => partition.Topic == topic))

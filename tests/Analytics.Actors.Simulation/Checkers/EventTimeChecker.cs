@@ -15,7 +15,7 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class EventTimeChecker(Cluster cluster)
 {
-    // Of windows that are corrected for so long nothing is too late in a run.
+    // If windows accept corrections for this long, no entry of a run can be too late.
     private const long WholeRunMs = 60_000;
 
     private readonly Dictionary<(string Station, string Module), Gathered> all = [];
@@ -79,7 +79,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
                     + $"gave {string.Join(", ", results)}", $"shard {committed.Shard}"));
     }
 
-    // What was gathered for a module that a version does not have may be gone, or go on when another one has it.
+    // If a version lacks a module, the module's collected entries may be lost, or may be used by a later version that has the module.
     private void Remove(ShardId shard, List<ModuleConfiguration> modules)
     {
         foreach (var ((station, module), gathered) in all)
@@ -113,7 +113,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
         if (!revisions.TryAdd(span.Revision, values))
             Wrong($"it was called twice, with {string.Join(" ", revisions[span.Revision])} and with {string.Join(" ", values)}");
         var lengthMs = cluster.Settings.Pipeline.Modules.GetValueOrDefault(ended.Module)?.Span?.LengthMs ?? 0;
-        // Where versions have others, one is as long as its neighbours leave it.
+        // If versions differ in window length, a window may be cut short by its neighbors.
         if (cluster.Store.Version == 1 && (span.StartMs % lengthMs != 0 || span.EndMs != span.StartMs + lengthMs)) Wrong($"it is to have {lengthMs} ms");
         Entry? before = null;
         foreach (var value in values)
@@ -137,13 +137,13 @@ internal sealed class EventTimeChecker(Cluster cluster)
     private bool IsForwarded(DeadLetter letter) => cluster.Settings.ReaderOf(new TopicPartition(letter.Source.Topic, letter.Source.Partition)) is { } reader
         && reader.Value != Murmur2.Partition(letter.Station, cluster.Settings.ShardCount);
 
-    // A letter tells that one of the modules has not got an entry.
+    // Each dead letter means that one module did not receive the entry.
     private void Reject(DeadLetter letter, Action<Finding> report)
     {
         var entry = EntriesOf(letter.Source, letter.Offset, letter.Index).Single();
         var key = (letter.Station, entry.Value);
         deadLetters[key] = deadLetters.GetValueOrDefault(key) + 1;
-        // It may have been over by an earlier version; and what another shard reads and sends on may come after an outage.
+        // The window may have closed under an earlier version. Also, an entry that another shard forwards may arrive after an outage.
         if (!cluster.HasExactClocks || IsForwarded(letter)
             || Enumerable.Range(1, 2).SelectMany(version => Workload.GatheringIn(cluster.Settings.Pipeline, version))
             .Any(module => module.SpanTopics.Contains(letter.Source.Topic) && IsLate(letter.Station, module, entry)))
@@ -152,7 +152,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
             letter.Station));
     }
 
-    // A newer entry says so, or the time that had passed since the newest when it was sent.
+    // An entry is late if a newer entry, or the time that passed between the newest entry and this one, has closed its window.
     private bool IsLate(string station, ModuleConfiguration module, Entry entry)
     {
         var span = module.Span!;
@@ -160,7 +160,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
         return Of(station, module.Name).NewestBefore is { } newest && newest.TimeMs + Math.Max(0, entry.SentMs - newest.SentMs) >= overMs;
     }
 
-    // The process ended during each of its calls.
+    // Handles a call that was given up because the process terminated during every attempt.
     private void GiveUp(DeadLetter letter)
     {
         foreach (var ((station, module), gathered) in all)
@@ -259,7 +259,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
     {
         public bool IsTold { get; set; }
 
-        /// <summary>An order for the station, a version without the module or a call that killed its process may have taken it away.</summary>
+        /// <summary>True if a station command, a version without the module, or a call that killed its process may have removed the entry.</summary>
         public bool IsExcused { get; set; }
     }
 
@@ -268,13 +268,13 @@ internal sealed class EventTimeChecker(Cluster cluster)
         public Dictionary<string, Entry> Entries { get; } = [];
         public Entry? Newest { get; set; }
 
-        /// <summary>The newest one before the part that was applied last.</summary>
+        /// <summary>The newest entry before the last applied station event.</summary>
         public Entry? NewestBefore { get; set; }
 
-        /// <summary>By window and revision what the module saw.</summary>
+        /// <summary>The entries that the module received, by window start and revision.</summary>
         public Dictionary<long, Dictionary<int, IReadOnlyList<string>>> Calls { get; } = [];
 
-        /// <summary>The station begins anew.</summary>
+        /// <summary>Resets the tracking after the station was forgotten.</summary>
         public void Forget()
         {
             Newest = null;

@@ -12,7 +12,7 @@ internal sealed class FenceChecker
 
     public void Observe(StoreEntry entry, int storeGeneration, Action<Finding> report)
     {
-        // A restored backup begins where it was made: what came later has not been.
+        // A restore rolls the store back to the backup, so later epochs no longer apply.
         if (storeGeneration != generation) owners.Clear();
         generation = storeGeneration;
         var known = owners.TryGetValue(entry.Shard, out var owner);

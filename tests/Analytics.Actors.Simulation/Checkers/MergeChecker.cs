@@ -18,15 +18,15 @@ internal sealed class MergeChecker(Cluster cluster)
     public void OnCallStart(ModuleCall call, Action<Finding> report)
     {
         if (call.Input.Span is not null || Text(call, "was") is not { } was) return;
-        // Whose shard another node has taken over may have missed what that one read; nothing of it counts.
+        // An owner that has lost its shard may have missed what the new owner read. None of its work counts.
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
-        // What was skipped may be missing, and a station that has another name under another version begins anew.
+        // Skipped records may be missing, and a station starts empty if another version gives it another id.
         if (cluster.Checkers.HasSkipped || cluster.Store.Version > 1) return;
         var sides = was.Split(' ');
         foreach (var (name, due) in new[] { ("west", sides[0]), ("wide", sides[1]) })
         {
             var found = Text(call, name) ?? "";
-            // One that was forgotten knows only what came since.
+            // A forgotten station has only the values that arrived afterwards.
             if (found == due || (found.Length == 0 && forgotten.Contains(call.Input.Station))) continue;
             report(new Finding($"{call.Module.Name} of {call.Input.Station} got {name} {found} where {due} was said last", call.Input.Station));
         }

@@ -39,7 +39,7 @@ internal sealed class MessageChecker(Cluster cluster)
         }
     }
 
-    /// <summary>The number of shards has changed: all go on above what any of them has told.</summary>
+    /// <summary>Handles resharding. All shards continue above the highest sequence number that any shard has sent.</summary>
     public void Resharded()
     {
         lastBefore = last.Values.Append(lastBefore).Max();
@@ -64,7 +64,7 @@ internal sealed class MessageChecker(Cluster cluster)
     private long ReceivedUpTo(ShardId sender, TopicPartition lane) =>
         received.GetValueOrDefault((new ShardId(lane.Partition), $"o|{lane.Topic}||{sender.Value}|{lane.Partition}"), -1);
 
-    // A backup has come back: what it does not know never was.
+    // Rebuilds the state after a backup was restored, without the work that was rolled back.
     private void Restore()
     {
         generation = cluster.Store.Generation;

@@ -10,7 +10,7 @@ internal sealed class OpenWindows(Cluster cluster)
     private readonly Dictionary<string, string> open = [];
     private int generation;
 
-    /// <summary>What waits, in words; of modules that the newest version does not have nothing does.</summary>
+    /// <summary>Descriptions of the pending windows. Windows of modules that the newest version does not have are excluded.</summary>
     public IEnumerable<string> All
     {
         get

@@ -57,7 +57,7 @@ internal sealed class OutboxChecker(Cluster cluster)
         }
     }
 
-    /// <summary>The number of shards has changed.</summary>
+    /// <summary>Handles a change of the shard count.</summary>
     public void Resharded() => messages.Resharded();
 
     public void Landed(TopicPartition partition, StoredRecord record, Action<Finding> report)
@@ -86,7 +86,7 @@ internal sealed class OutboxChecker(Cluster cluster)
         foreach (var shard in Enumerable.Range(0, cluster.Settings.ShardCount).Select(number => new ShardId(number)))
         {
             var waiting = cluster.Store.Peek(shard).Outbox;
-            // An owner that learns only at the end that it was fenced removes nothing any more.
+            // An owner that learns only at the end that it was fenced cannot remove entries.
             var isReleased = cluster.Store.Timeline.LastOrDefault(entry => entry.Shard == shard) is Committed { Checkpoint.Release: true };
             foreach (var old in waiting.Where(entry => isReleased && entry.TimestampMs < cluster.World.NowMs - 8_000))
                 report(new Finding($"shard {shard} still keeps entry {old.Sequence} to {old.Destination} in its outbox", $"shard {shard}"));
@@ -101,7 +101,7 @@ internal sealed class OutboxChecker(Cluster cluster)
         }
     }
 
-    // What was refused is removed by the checkpoint that makes it a dead letter: what is behind it may land.
+    // The checkpoint that turns a rejected entry into a dead letter also removes the entry, so later entries may be delivered.
     private void Refused(DeadLetter letter)
     {
         var text = letter.Reason.Detail.Split(" output record ")[1].Split(':')[0];

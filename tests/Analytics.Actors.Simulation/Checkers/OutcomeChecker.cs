@@ -60,16 +60,16 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
 
     private string? FindMismatch(in ExpectedOutcome debt, Answer answer)
     {
-        // The module went with a later version.
+        // A later version removed the module.
         if (debt.Module == Workload.Extra && answer.Reason.StartsWith("the module was removed", StringComparison.Ordinal) && IsOutdated(debt.BatchId))
             return null;
-        // Whether it was paused or forgotten then is the steering checker's affair.
+        // CommandChecker verifies whether the station was paused or forgotten at that time.
         var isOrder = debt.BatchId.StartsWith(Workload.Orders, StringComparison.Ordinal);
         var before = debt.Module == Workload.Second && !isOrder ? Workload.First : debt.Module == Workload.Third ? Workload.Second : null;
         var given = before is null ? null : answers.GetValueOrDefault((before, debt.BatchId, debt.Station));
         if (answer.Outcome == Outcome.Nothing)
         {
-            // Only the output that did not come would have called it.
+            // True if only the upstream module's output could have triggered the call.
             var isOnlyCalledByIt = before is not null && !(debt.Module == Workload.Third && !isOrder);
             if (answer.Reason == NoOutput && isOnlyCalledByIt && (given?.Outcome != Outcome.Result || cluster.Checkers.WasOverdue(before!, debt.Station))) return null;
             return answer.Reason == "the module returned no result" || CommandChecker.IsReason(answer.Reason) ? null : $"nothing was answered: {answer.Reason}";
@@ -91,7 +91,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             return $"the call saw {saw}, and {before} had answered {member}";
         if (debt.Module == Workload.Third && !isOrder && !saw.Contains(ValueOf(debt.Saw), StringComparison.Ordinal))
             return $"the call saw {saw}, the record gives {debt.Saw}";
-        // A node whose clock is off takes an order for an older one.
+        // A node with a skewed clock may treat a charging order as older than it is.
         if (debt.Gone.FirstOrDefault(order => saw.Contains($"\"order\":\"{order}\"", StringComparison.Ordinal)) is { } gone)
             return $"the call saw order {gone}, which was forgotten before its record came";
         return isOrder && debt.Module == Workload.Second && cluster.HasExactClocks && NewestOrder(saw) < Number(debt.Saw)
@@ -109,7 +109,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         return $"{member.Name}={member.Value.GetRawText()}";
     }
 
-    // Calls that wait may share the newest input.
+    // Coalesced calls may share the newest input.
     private bool IsOfLater(in ExpectedOutcome debt, string saw, string member) =>
         cluster.Settings.Pipeline.Modules[debt.Module].Coalesce == CoalescePolicy.Latest
         && NumberAfter(saw, "value=\\u0022v") > NumberAfter(member, "value=\\u0022v");
@@ -119,7 +119,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
 
     private static string ValueOf(string saw) => saw[saw.IndexOf("value=", StringComparison.Ordinal)..];
 
-    // What a station has of a module's output is what the module made of the last record for which it gave a result: nothing of it came back, or twice.
+    // A station's output window must hold the module's result for the last record that produced one. No result may be applied again or twice.
     private void CheckOutputs(Action<Finding> report)
     {
         var last = new Dictionary<string, Answer>();
@@ -178,7 +178,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         var complete = new HashSet<(string, string)>();
         foreach (var (happened, fromMs, toMs) in folds.SelectMany(fold => fold.Events))
         {
-            // Those of windows are looked at elsewhere; what becomes of a module's batches when it goes is told by its answers.
+            // WindowChecker covers window batches. The batches of a removable module are checked through their outcomes.
             if (happened is BatchOpened { Module: Workload.Span or Workload.Extra } or BatchCompleted { Module: Workload.Span or Workload.Extra }
                 or BatchTimedOut { Module: Workload.Span or Workload.Extra })
                 continue;
@@ -227,8 +227,8 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         if (ended[key] == 2) report(new Finding($"batch {key.Module} {key.BatchId} ended twice", key.BatchId));
     }
 
-    // A complete batch holds every answer in its first upload; one that ended at its deadline gets what is late in revisions,
-    // unless it had to be forgotten. Each station is told of once.
+    // A complete batch has every outcome in its first upload. A batch that timed out reports late outcomes in revisions, unless it was evicted. Each
+    // station is reported once.
     private void CheckUploads((string Module, string BatchId) key, bool isComplete, bool isAtRest, Action<Finding> report)
     {
         void Wrong(string text) => report(new Finding($"batch {key.Module} {key.BatchId}: {text}", key.BatchId));
@@ -272,7 +272,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
                 ? outcome == answered
                 : answered is Outcome.Nothing || (answered == Outcome.Error && revisions.Count == 0))
                 continue;
-            // Of a record that retention took away a router may have sent the manifest and not the parts.
+            // If retention deleted the record, its manifest may have been sent without its station events.
             if (!told.ContainsKey(station)
                 && (!isAtRest || forgotten.Contains(key) || (answered == Outcome.Unspecified && skippedBatches.Contains(key.BatchId))))
                 continue;

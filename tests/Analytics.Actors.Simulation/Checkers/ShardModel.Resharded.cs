@@ -9,7 +9,7 @@ internal sealed partial class ShardModel
 {
     private long sentBefore;
 
-    /// <summary>Walks through all that the store did; returns what each shard came to that there is in the end.</summary>
+    /// <summary>Walks through the store's whole timeline, and returns the models of the shards that exist at its end.</summary>
     public static IReadOnlyList<ShardModel> All(Cluster cluster, Action<Finding> report)
     {
         var timeline = cluster.Store.Timeline;
@@ -48,7 +48,7 @@ internal sealed partial class ShardModel
             Copy(earlier.States, fold.States, IsOwn);
             Copy(earlier.SpanSaw, fold.SpanSaw, IsOwn);
             fold.Forgotten.UnionWith(earlier.Forgotten.Where(IsOwn));
-            // What is only gathered goes on somewhere, once; of global records all have the same.
+            // Data that is only collected moves to exactly one new shard. All shards have applied the same global records.
             foreach (var (source, places) in earlier.Applied)
             {
                 if (Workload.IsGlobal(source.Topic) ? number > 0 : number % shards != shard) continue;
@@ -65,7 +65,7 @@ internal sealed partial class ShardModel
             foreach (var (batch, stations) in earlier.Opened) fold.Opened.Add(batch, stations);
         }
 
-        // All have read the same, but for what its log lost before some of them had.
+        // All shards have read the same global records, except those that the log lost before some shards had read them.
         var first = before.FirstOrDefault(earlier => earlier.Day is not null) ?? before[0];
         (fold.Day, fold.LatestDay, fold.latestIncarnation) = (first.Day, first.LatestDay, first.latestIncarnation);
         return fold;

@@ -26,14 +26,17 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
     private readonly HashSet<(string Topic, string Source)> changed = [];
     private readonly Dictionary<SourcePartition, long> positions = [];
     private readonly Dictionary<(string Station, SourcePartition Source), EventOffset> appliedTo = [];
-    // What each log must have applied since the last checkpoint; how the logs took turns, only the shard knows.
+    // The events that must have been applied from each log since the last checkpoint. Only the shard knows how the logs were interleaved.
     private readonly SortedDictionary<TopicPartition, Queue<(RecordParts Record, Part Part)>> toApply = [];
     private readonly Queue<(int AfterParts, string Station)> forgotten = new();
     private readonly Dictionary<string, List<string>> orders = [];
     private readonly Dictionary<string, IReadOnlyList<string>> goneOrders = [];
     private bool isRestored;
 
-    /// <summary>The last values of METERS and of STATES by station, those of an output that is read back, and the last day of CALENDAR.</summary>
+    /// <summary>
+    /// The last METERS value of each station. The next three properties hold the same for STATES, for the output that is read back, and for the last
+    /// CALENDAR day.
+    /// </summary>
     public Dictionary<string, string> Meters { get; } = [];
     public Dictionary<string, string> States { get; } = [];
     public Dictionary<string, string> SpanSaw { get; } = [];
@@ -58,12 +61,12 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
     public List<Answer> Outcomes { get; } = [];
     public Dictionary<(string Module, string BatchId), IReadOnlyList<string>> Opened { get; } = [];
 
-    /// <summary>What the shard told and checkpoints made lasting, with the earliest and latest time at which it can have happened.</summary>
+    /// <summary>The shard's committed events, each with the earliest and latest time at which it can have happened.</summary>
     public List<(ShardEvent Event, long FromMs, long ToMs)> Events { get; } = [];
 
     private TopicPartition EventsLog => new(cluster.Settings.EventsTopic, shard.Value);
 
-    /// <param name="timeline">What the store did while there were so many shards.</param>
+    /// <param name="timeline">The store's operations during the time with this shard count.</param>
     public void Walk(IEnumerable<StoreEntry> timeline, Action<Finding> report)
     {
         long last = World.StartMs, beforeLast = World.StartMs;
@@ -71,10 +74,10 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
         {
             if (entry is Committed committed)
             {
-                // What a backup took back is written again.
+                // Outputs that a restore rolled back are written again.
                 isRestored = committed.StoreId == cluster.Settings.StoreId;
                 Compare(committed, report);
-                // It was taken after the one before had committed: what it tells happened after the one before that.
+                // A checkpoint is taken after the previous one has committed, so its events happened after the commit before that one.
                 foreach (var happened in committed.Events) Events.Add((happened, beforeLast, committed.TimeMs));
             }
 
@@ -97,7 +100,7 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
             else if (happened is StationCommandExecuted { Order: StationCommand.Forget } steered) forgotten.Enqueue((parts, steered.Station));
         }
 
-        // Of a life that is over no position is stored any more, and what was read of it by then counts all the same.
+        // No position is stored for an ended incarnation, but the records that were read from it still count.
         foreach (var over in committed.Events.OfType<EventApplied>().Where(happened => IsOver(happened.Source, checkpoint)).GroupBy(happened => happened.Source))
             ReadUpTo(over.Key, over.Max(happened => happened.Place.Offset) + 1, checkpoint.Epoch, Wrong);
         foreach (var position in checkpoint.Positions)
@@ -108,10 +111,10 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
             if (position.Next < from) Wrong($"position {position.Next} of {source} after {from}");
             if (position.Next > log.Count) Wrong($"position {position.Next} of {source}, which ends at {log.Count}");
             var to = ReadUpTo(source, position.Next, checkpoint.Epoch, Wrong);
-            // A marker has taken the place of the record before it, which goes on to tell the log.
+            // If the position follows a transaction marker, the record before the marker still identifies the log.
             if (to > 0 && log[to - 1].IsMarker) to--;
             var record = to > 0 ? log[to - 1] : null;
-            // One that a check has moved has read nothing there yet.
+            // A position that a check has moved has no digest, because nothing has been read there yet.
             if (record is not null && (position.HasDigest)
                 && (record.TimestampMs != position.LastTimestampMs || Checksum.Of(record.Value) != position.LastChecksum))
                 Wrong($"position {position.Next} of {source} tells another last record than the log has");
@@ -205,7 +208,7 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
         var (own, announced) = SourceRecords.Of(shards, shard.Value, isKeyed, partition, stored, incarnation, version);
         if (announced is not null) Read(announced, wrong);
         Read(isKeyed ? partition : EventsLog, own, wrong, partition);
-        // Every shard remembers who wrote it, whomever it concerns.
+        // Every shard records the origin, whichever stations the record concerns.
         if (isKeyed || !Origin.TryParse(stored.Origin, out var writer) || IsRolledBack(writer, partition.Topic)) return;
         foreach (var log in (string[])[cluster.Settings.EventsTopic, cluster.Settings.BatchTopic])
             Advance(log, RunKey(partition.Topic, writer), new EventOffset(writer.Sequence, int.MaxValue, int.MaxValue));
@@ -253,8 +256,8 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
         }
     }
 
-    /// <param name="log">That under which the marks are kept.</param>
-    /// <param name="readFrom">Whose records are applied in their order; null: the same.</param>
+    /// <param name="log">The partition under which the deduplication offsets are stored.</param>
+    /// <param name="readFrom">The partition whose records are applied in order, or null if it is the same partition.</param>
     private void Read(TopicPartition log, RecordParts record, Action<string, string[]> wrong, TopicPartition? readFrom = null)
     {
         var source = new SourcePartition(record.Topic, record.Incarnation, record.Partition);
@@ -280,7 +283,7 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
         }
     }
 
-    // What was forgotten before that many parts of the checkpoint had been applied.
+    // Applies the forget commands that ran before this many station events of the checkpoint had been applied.
     private void Forget(int appliedParts)
     {
         while (forgotten.TryPeek(out var next) && next.AfterParts <= appliedParts)
@@ -320,7 +323,7 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
             case Workload.States:
                 States[part.Station] = item.RootElement.GetProperty("state").GetString()!;
                 break;
-            // Nothing is kept of them but for windows of event time; and tariffs tell by themselves whether a call got the right one.
+            // Readings are kept only for event-time windows. Tariffs show by themselves whether a call received the right one.
             case Workload.Readings or Workload.Tariffs: break;
             case Workload.SpanOutput:
                 saw = SpanSaw[part.Station] = item.RootElement.TryGetProperty("span_saw", out var told) ? told.GetString()! : "";

@@ -14,8 +14,8 @@ internal static class SourceRecords
 {
     private const int SpanMs = 3_000;
 
-    /// <summary>The shard's own parts, those that cannot be used among them; and its manifest, where a batch of the record is its own.</summary>
-    /// <param name="version">The version of the configuration that counts at the record's offset.</param>
+    /// <summary>Returns the shard's own station events, including rejected ones, and its manifest if the shard owns a batch of the record.</summary>
+    /// <param name="version">The configuration version that applies at the record's offset.</param>
     public static (RecordParts Own, Manifest? Announced) Of(
         int shards, int shard, bool isKeyed, TopicPartition partition, StoredRecord record, int incarnation, long version)
     {
@@ -41,7 +41,7 @@ internal static class SourceRecords
         };
         var member = topic == Workload.SpanOutput ? "station_id" : topic is Workload.Meters or Workload.States && Workload.IsOther(version) ? "otherId"
             : "stationId";
-        // What names no station goes to one shard: that of the partition.
+        // Items without a station go to a single shard, which the partition determines.
         var rejecting = isKeyed ? partition.Partition : Murmur2.Partition($"{topic}:{partition.Partition}", shards);
         for (var index = 0; index < items.Count; index++)
         {
@@ -58,7 +58,7 @@ internal static class SourceRecords
             own.Parts.Add(part);
         }
 
-        // All of it is one station's, and is handed over together.
+        // All items of a readings record belong to one station and form one station event.
         if (topic == Workload.Readings && own.Parts.Count > 0)
         {
             var whole = own.Parts[0];

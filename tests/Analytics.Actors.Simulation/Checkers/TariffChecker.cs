@@ -13,7 +13,7 @@ internal sealed class TariffChecker(Cluster cluster)
 
     public void OnCallStart(ModuleCall call, Action<Finding> report)
     {
-        // By a clock that was ahead more of them have been valid.
+        // With a clock that was ahead, more tariffs have become valid.
         if (!cluster.HasExactClocks || !call.Input.Names.Contains(Field)) return;
         var now = JsonSerializer.Deserialize<JsonElement>(call.Input.GetJson(Field).Span);
         var (price, next) = (Text(now, "price"), now.TryGetProperty("next", out var announced) ? announced : default);

@@ -18,7 +18,7 @@ internal sealed class TimerChecker(Cluster cluster)
         {
             var fired = committed.Events.OfType<TimerFired>().Where(timer => timer.Kind == "interval").Select(timer => timer.Entity).ToHashSet();
             var written = new HashSet<string>();
-            // A forgotten station has none; its next record begins one anew.
+            // A forgotten station has no interval. Its next record starts a new one.
             foreach (var gone in committed.Events.OfType<StationCommandExecuted>().Where(steered => steered.Order == StationCommand.Forget)) due.Remove(gone.Station);
             foreach (var row in committed.Checkpoint.Entities.Where(entity => entity.Kind == EntityKind.Station))
             {

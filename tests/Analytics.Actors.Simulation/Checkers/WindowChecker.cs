@@ -48,7 +48,7 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
             if (end is not null) ended[end] = ended.GetValueOrDefault(end) + 1;
         }
 
-        // A window that ended in what is the future of the next owner's clock may open again.
+        // A window may reopen if it ended at a time that is still in the future for the next owner's clock.
         if (!cluster.HasExactClocks) return;
         foreach (var (batch, count) in opened.Where(pair => pair.Value > 1)) report(new Finding($"window {batch} was opened {count} times", batch));
         foreach (var (batch, count) in ended.Where(pair => pair.Value > 1)) report(new Finding($"window {batch} ended {count} times", batch));
@@ -65,7 +65,7 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
             using var upload = JsonDocument.Parse(entry.Value);
             var batch = upload.RootElement.GetProperty("batch_id").GetString()!;
             var revision = upload.RootElement.GetProperty("revision").GetInt32();
-            // By a clock that is set back windows are still to come that had been forgotten, and open again.
+            // If a clock is set back, expired windows lie in the future again and can reopen.
             if (cluster.HasExactClocks && revision != revisions.GetValueOrDefault(batch) + 1)
                 report(new Finding($"window {batch}: revision {revision} follows {revisions.GetValueOrDefault(batch)}", batch));
             revisions[batch] = revision;
@@ -86,6 +86,6 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
         return result.RootElement.TryGetProperty("span_saw", out var saw) ? ValueOf(saw.GetString()!) : result.RootElement.ToString();
     }
 
-    // The input is value="v7".
+    // The input has the format value="v7".
     private static string ValueOf(string saw) => saw.Split('"') is { Length: > 1 } parts ? parts[1] : saw;
 }

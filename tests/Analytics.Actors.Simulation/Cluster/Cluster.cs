@@ -42,7 +42,7 @@ internal sealed partial class Cluster
     public Scenario Scenario { get; }
     public ShardSettings Settings { get; private set; }
 
-    /// <summary>What a node runs with this version of the configuration.</summary>
+    /// <summary>Returns the settings that a node runs with this configuration version.</summary>
     public ShardSettings SettingsOf(long version) =>
         Bug.OnSettings(Settings with
         {
@@ -61,7 +61,7 @@ internal sealed partial class Cluster
     public SimulatedStore Store { get; }
     public Checkers Checkers { get; }
 
-    /// <summary>All source partitions. Those of topics keyed by station are read with their shard, the others by every node.</summary>
+    /// <summary>All source partitions. A partition of a keyed topic is read only by its shard, and the others are read by every node.</summary>
     public required IReadOnlyList<TopicPartition> Sources { get; set; }
 
     public IEnumerable<SimulatedProcess> Alive => processes.OfType<SimulatedProcess>().Where(process => process.IsAlive);
@@ -76,10 +76,10 @@ internal sealed partial class Cluster
             .Concat(moving.Keys.Select(shard => $"shard {shard} is moving"))
             .Concat(resharding is null ? [] : ["the number of shards is changing"]);
 
-    /// <summary>Every process has released what it had, after <see cref="Stop"/>.</summary>
+    /// <summary>True if every process has released all its shards after <see cref="Stop"/>.</summary>
     public bool IsStopped => Alive.All(process => process.IsStopped);
 
-    /// <summary>There are no faults any more.</summary>
+    /// <summary>True once fault injection has ended.</summary>
     public bool IsHealing { get; private set; }
 
     /// <summary>True if no node clock has ever been skewed.</summary>
@@ -114,7 +114,7 @@ internal sealed partial class Cluster
         World.After(World.Between(50, 500), Rebalance);
     }
 
-    /// <summary>A process that Kafka has not heard of for too long is out of its groups; it hears of that when it can.</summary>
+    /// <summary>Removes a process from its groups after its session has timed out. The process learns of that when it is reachable again.</summary>
     public void Expel(SimulatedProcess process)
     {
         if (!process.IsAlive || process.IsExpelled) return;
@@ -129,7 +129,7 @@ internal sealed partial class Cluster
         if (process.IsAlive && process.IsExpelled && Network.ToLog(process.Node).IsUp) Rejoin(process);
     }
 
-    /// <summary>An expelled process is heard again: it goes on with what is no longer its own for a moment, then learns of it.</summary>
+    /// <summary>Lets an expelled process rejoin. It briefly continues with shards that it no longer owns, and then learns that it has lost them.</summary>
     public void Rejoin(SimulatedProcess process) => World.After(World.Between(0, 1_000), () => process.Post(() =>
     {
         if (!process.IsExpelled) return;
@@ -140,7 +140,7 @@ internal sealed partial class Cluster
         Rebalance();
     }));
 
-    /// <summary>The old owner is done with the shard: the new one begins.</summary>
+    /// <summary>Gives a shard to its new owner after the old owner has released it.</summary>
     public void Released(SimulatedProcess process, ShardId shard)
     {
         if (!moving.Remove(shard, out var next)) return;
@@ -148,7 +148,7 @@ internal sealed partial class Cluster
         Give(shard, next);
     }
 
-    /// <summary>The documented procedure: all nodes stop, the backup comes back under a new store id, all nodes start.</summary>
+    /// <summary>Follows the documented procedure: stops all nodes, restores the backup under a new store id, and starts all nodes.</summary>
     public void RestoreBackup()
     {
         World.Note("the store's backup is to be restored: all nodes stop");
@@ -166,7 +166,7 @@ internal sealed partial class Cluster
         });
     }
 
-    /// <summary>Faults end: every node comes up, and the cluster must come to rest with everything right.</summary>
+    /// <summary>Ends all faults. Every node comes up, and the cluster must then become idle with correct results.</summary>
     public void Heal()
     {
         Faults = Faults.None;
@@ -183,7 +183,7 @@ internal sealed partial class Cluster
         }
     }
 
-    /// <summary>Every process stops in order.</summary>
+    /// <summary>Stops every process gracefully.</summary>
     public void Stop()
     {
         World.Note("stopping");
@@ -253,7 +253,7 @@ internal sealed partial class Cluster
     {
         if (World.Chance(Faults.LoseWithoutNotice))
         {
-            // The old owner hears of it late: two processes believe that the shard is theirs.
+            // The old owner is notified late, so two processes believe that they own the shard.
             World.Note($"shard {shard} moves from {owner.Name} to {target.Name} without notice");
             Give(shard, target);
             World.After(World.Between(100, 3_000), () => owner.Post(() =>
@@ -265,7 +265,7 @@ internal sealed partial class Cluster
 
         moving.Add(shard, target);
         owner.Handle(new ShardsRevoked([shard]));
-        // Kafka does not wait for ever either.
+        // Like Kafka, the coordinator does not wait indefinitely for the release.
         World.After(2_500, () =>
         {
             if (!moving.TryGetValue(shard, out var still) || still != target) return;

@@ -5,12 +5,12 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Adds and removes nodes. Shards move only as needed to restore balance.</summary>
 internal sealed partial class Cluster
 {
-    /// <summary>The nodes that are to run; null: all, and shards move at random.</summary>
+    /// <summary>The nodes that should run. If null, all nodes run and shards move at random.</summary>
     public HashSet<int>? Wanted { get; init; }
 
     public SimulatedProcess? OwnerOf(ShardId shard) => shardOwners.GetValueOrDefault(shard);
 
-    /// <summary>A node comes.</summary>
+    /// <summary>Adds a node and starts it.</summary>
     public void Join(int node)
     {
         World.Note($"node {node} joins");
@@ -18,7 +18,7 @@ internal sealed partial class Cluster
         StartProcess(node);
     }
 
-    /// <summary>A node hands over what it has, and stops.</summary>
+    /// <summary>Makes a node hand over its shards and stop.</summary>
     public void Leave(int node)
     {
         World.Note($"node {node} leaves");
@@ -27,7 +27,7 @@ internal sealed partial class Cluster
         WaitUntilGone(node);
     }
 
-    /// <summary>A node dies and does not come back.</summary>
+    /// <summary>Kills a node permanently.</summary>
     public void Kill(int node)
     {
         Wanted!.Remove(node);
@@ -60,7 +60,7 @@ internal sealed partial class Cluster
         }
     }
 
-    // What has nobody, or somebody who is no member, goes to who has least; then one after another until nobody has two more.
+    // Gives each item without an owner among the members to the least loaded member. Then moves items one by one until the counts differ by at most one.
     private static List<(T What, SimulatedProcess To)> Balanced<T>(
         Dictionary<T, SimulatedProcess?> owners, List<SimulatedProcess> members, HashSet<T> fixedOnes) where T : notnull
     {

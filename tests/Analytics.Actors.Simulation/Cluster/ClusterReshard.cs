@@ -10,13 +10,13 @@ internal sealed partial class Cluster
 {
     private int? resharding;
 
-    // Nodes are still being stopped.
+    // True while the nodes are being stopped.
     private bool isEnding;
     private Action? resharded;
 
     /// <summary>
-    /// Of topics that are keyed by station partitions can only be added: their producers are quiet until the nodes have read all of them, and go on
-    /// when there are as many partitions as shards again.
+    /// Changes the number of shards. Keyed topics can only gain partitions, so their producers pause until the nodes have read all records. They resume
+    /// when there is one partition per shard again.
     /// </summary>
     public void Reshard(Workload workload)
     {
@@ -62,12 +62,12 @@ internal sealed partial class Cluster
         });
     }
 
-    // What starts meanwhile is the one that brings the shards to one place.
+    // During resharding, only the process that aligns the shards may start.
     private bool MayStart(int node) => resharding is null || (!isEnding && node == 0);
 
     private void PollBarrier(SimulatedProcess process, bool isHolding) => World.After(World.Between(10, 200), () =>
     {
-        // The next one begins anew.
+        // If the process has crashed, its successor starts the alignment again.
         if (!process.IsAlive) return;
         if (process.IsFrozen || process.IsExpelled || !process.Executors.IsIdle)
         {

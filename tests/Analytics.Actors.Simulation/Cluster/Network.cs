@@ -7,10 +7,10 @@ namespace Analytics.Actors.Simulation;
 /// <summary>The connection between a node and a server. Each direction can be cut independently.</summary>
 internal sealed class Link
 {
-    /// <summary>Requests arrive.</summary>
+    /// <summary>True if requests reach the server.</summary>
     public bool To { get; set; } = true;
 
-    /// <summary>Answers arrive.</summary>
+    /// <summary>True if responses reach the node.</summary>
     public bool From { get; set; } = true;
 
     public bool IsUp => To && From;
@@ -43,7 +43,7 @@ internal sealed class Network(Cluster cluster, int nodes)
     }
 
     /// <summary>
-    /// Sends a record to the log. <paramref name="report"/> hears once whether it was acknowledged, and at which offset, if the process still lives.
+    /// Sends a record to the log. If the process is still alive, <paramref name="report"/> is called once with the acknowledgement status and the offset.
     /// </summary>
     public void Produce(
         SimulatedProcess process, TopicPartition destination, byte[]? key, byte[] value, string? origin, long timestampMs, Action<bool, long> report)
@@ -67,21 +67,21 @@ internal sealed class Network(Cluster cluster, int nodes)
             var isHeard = !answerLost && link.From;
             World.After(isHeard ? World.Between(1, 5) : World.Between(50, 500), () => Answer(process, sending, isHeard, offset));
         });
-        // A client does not wait for an answer for ever, whatever the message does.
+        // The client times out, regardless of what happens to the message.
         if (delay > 1_000) World.After(1_000, () => Answer(process, sending, false, -1));
-        // The same message lands once more, perhaps long after.
+        // The same message is appended again, possibly much later.
         if (twice) World.After(delay + World.Between(0, 2_000), () => cluster.Log.Append(destination, timestampMs, key, value, origin));
     }
 
     private readonly HashSet<(TopicPartition Destination, long Sequence, uint Hash)> refused = [];
 
-    /// <summary>After so long without a batch a broker forgets a producer.</summary>
+    /// <summary>The idle time after which a broker expires a producer's state.</summary>
     public const long ProducerForgottenMs = 9_000;
 
-    // Of each partition's producers the number that its next batch must have, and when the last one came.
+    // For each partition and producer, the expected sequence number of the next batch and the arrival time of the last batch.
     private readonly Dictionary<(TopicPartition Partition, (string Process, int Number) Producer), (long Next, long TimeMs)> producers = [];
 
-    /// <summary>The topic does not take this output, alone or among others.</summary>
+    /// <summary>Returns true if the topic rejects this output, whether it is sent alone or in a batch.</summary>
     public bool IsRefused(OutboxEntry output)
     {
         var isRefused = output.Destination.Topic is Workload.FirstOutput or Workload.SecondOutput or Workload.ThirdOutput
@@ -90,10 +90,10 @@ internal sealed class Network(Cluster cluster, int nodes)
         return isRefused;
     }
 
-    /// <summary>It has not taken it at least once.</summary>
+    /// <summary>Returns true if the topic has rejected this output at least once.</summary>
     public bool HasRefused(OutboxEntry output) => refused.Contains((output.Destination, output.Sequence, Murmur2.Hash(output.Value)));
 
-    /// <summary>What a broker does with a batch of a producer that takes many.</summary>
+    /// <summary>Handles a batch of a pipelined producer as a broker would.</summary>
     internal SimulatedProducer.BatchResponse Take(
         TopicPartition partition, (string Process, int Number) producer, long first, IReadOnlyList<SimulatedProducer.Message> messages)
     {
@@ -110,7 +110,7 @@ internal sealed class Network(Cluster cluster, int nodes)
         return SimulatedProducer.BatchResponse.Taken;
     }
 
-    /// <summary>The process's producer starts a new session: all that is outstanding has failed, as far as it knows.</summary>
+    /// <summary>Starts a new session of the process's producer, which reports all outstanding messages as failed.</summary>
     public void RestartProducer(SimulatedProcess process)
     {
         World.Note($"{process.Name}: its producer starts again with {process.Outstanding.Count} messages outstanding");

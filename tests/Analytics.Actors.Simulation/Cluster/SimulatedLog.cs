@@ -6,10 +6,10 @@ namespace Analytics.Actors.Simulation;
 /// <summary>One record in the simulated log.</summary>
 internal sealed record StoredRecord(long Offset, long TimestampMs, byte[]? Key, byte[] Value, string? Origin)
 {
-    /// <summary>It marks the end of a transaction: no reader ever gets it.</summary>
+    /// <summary>True for a transaction marker, which consumers never receive.</summary>
     public bool IsMarker { get; init; }
 
-    /// <summary>It has no value at all.</summary>
+    /// <summary>True if the record has a null value.</summary>
     public bool IsEmpty { get; init; }
 
     /// <summary>The record has the header <c>aa-warm</c>.</summary>
@@ -21,27 +21,27 @@ internal sealed class SimulatedLog
 {
     private readonly Dictionary<TopicPartition, Partition> partitions = [];
 
-    // What topics held that are gone, for checkers; by life.
+    // The contents of deleted partitions by incarnation, for the checkers.
     private readonly Dictionary<(TopicPartition Partition, int Life), Partition> gone = [];
 
-    /// <summary>Told of every record that lands: readers that wait for it, and checkers.</summary>
+    /// <summary>Occurs when a record is appended. Waiting readers and the checkers subscribe to it.</summary>
     public event Action<TopicPartition, StoredRecord>? Landed;
 
-    /// <summary>No broker answers: producers of readings keep what they have.</summary>
+    /// <summary>True if no broker responds. The producers of readings buffer their records meanwhile.</summary>
     public bool IsDown { get; set; }
 
     public IEnumerable<TopicPartition> Partitions => partitions.Keys.Order();
 
-    /// <summary>The first offset that can still be read.</summary>
+    /// <summary>Returns the first offset that can still be read.</summary>
     public long Start(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Start : 0;
 
-    /// <summary>The offset that the next record will get.</summary>
+    /// <summary>Returns the offset that the next record will get.</summary>
     public long End(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Records.Count : 0;
 
     /// <summary>Returns the incarnation of the partition, which increases when its topic is deleted and re-created.</summary>
     public int Incarnation(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Life : 0;
 
-    /// <summary>A record of the partition's present life, also a trimmed one: for readers ask <see cref="Start"/> first.</summary>
+    /// <summary>Returns a record of the partition's current incarnation, even a trimmed one. Readers must check <see cref="Start"/> first.</summary>
     public StoredRecord At(TopicPartition partition, long offset) => partitions[partition].Records[(int)offset];
 
     /// <summary>Returns the digest of the record at an offset, or null if the log has no record there.</summary>
@@ -50,7 +50,7 @@ internal sealed class SimulatedLog
         ? null
         : RecordDigest.Of(At(partition, offset).TimestampMs, At(partition, offset).Value);
 
-    /// <summary>The records of one life of a partition, which may be over.</summary>
+    /// <summary>Returns the records of one incarnation of a partition, which may have been deleted.</summary>
     public IReadOnlyList<StoredRecord> In(TopicPartition partition, int life) =>
         gone.TryGetValue((partition, life), out var over) ? over.Records : life == Incarnation(partition) ? AllRecords(partition) : [];
 
@@ -58,7 +58,7 @@ internal sealed class SimulatedLog
     public IReadOnlyList<StoredRecord> AllRecords(TopicPartition partition) =>
         partitions.TryGetValue(partition, out var found) ? found.Records : [];
 
-    /// <param name="isTransaction">The record is a transaction of its own: the marker that commits it stands behind it.</param>
+    /// <param name="isTransaction">True if the record is a transaction of its own, so a commit marker follows it.</param>
     public long Append(
         TopicPartition partition, long timestampMs, byte[]? key, byte[] value, string? origin, bool isTransaction = false, bool isEmpty = false,
         bool isWarm = false)
@@ -71,10 +71,10 @@ internal sealed class SimulatedLog
         return record.Offset;
     }
 
-    /// <summary>Retention: everything below <paramref name="start"/> can no longer be read.</summary>
+    /// <summary>Simulates retention, which makes all records below <paramref name="start"/> unreadable.</summary>
     public void Trim(TopicPartition partition, long start) => Of(partition).Start = Math.Clamp(start, Start(partition), End(partition));
 
-    /// <summary>The topic was deleted and made again: offsets begin at 0.</summary>
+    /// <summary>Deletes and re-creates the partition, so its offsets restart at 0.</summary>
     public void Recreate(TopicPartition partition)
     {
         if (partitions.TryGetValue(partition, out var over)) gone[(partition, over.Life)] = over;

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class SimulatedModules(Cluster cluster)
 {
-    /// <summary>What the value of a record begins with whose call kills the process.</summary>
+    /// <summary>The value prefix of a record whose call kills the process.</summary>
     public const string Poison = "kill";
 
     /// <summary>Occurs when a call begins.</summary>
@@ -51,7 +51,7 @@ internal sealed class SimulatedModules(Cluster cluster)
         else Complete(process, call, result);
     }
 
-    /// <summary>What the module makes of this input, always.</summary>
+    /// <summary>Returns the module's deterministic result for this input.</summary>
     public static CallOutcome ResultOf(ModuleCall call) =>
         call.Module.Name == LivenessWorkload.Level ? new(CallOutcomeKind.Result, """{"kw":1}"""u8.ToArray(), "") :
         call.Module.Forecast is not null ? new(CallOutcomeKind.Result, ForecastWorkload.ResultOf(call.Input), "") :
@@ -87,7 +87,7 @@ internal sealed class SimulatedModules(Cluster cluster)
         });
     }
 
-    /// <summary>The entries that a call for a window of event time has got, in their order.</summary>
+    /// <summary>Returns the entries that a call for an event-time window received, in order.</summary>
     public static IReadOnlyList<string> EntriesOf(ModuleCall call) => [.. ((string[])["reading", "value"]).Where(call.Input.Names.Contains)
         .SelectMany(name => JsonSerializer.Deserialize<string[]>(call.Input.GetJson(name).Span)!)];
 

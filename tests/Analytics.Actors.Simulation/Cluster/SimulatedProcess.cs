@@ -123,7 +123,7 @@ internal sealed class SimulatedProcess
             foreach (var shard in Executors.Running)
             {
                 if (shard.ArrivalCount > 0 || !shard.IsScanned) yield return $"{Name}: shard {shard.Id} waits for stations";
-                // An answer whose manifest retention took away waits for the next manifest of its partition.
+                // If retention deleted an outcome's manifest, the outcome waits for the next manifest of its partition.
                 if (shard.Batches.Batches.Values.Any(batch => batch.IsOpen || !cluster.Checkers.HasSkipped))
                     yield return $"{Name}: shard {shard.Id} has {shard.Batches.Batches.Count} batches";
                 if (shard.Batches.WaitingRevisions > 0) yield return $"{Name}: shard {shard.Id} has {shard.Batches.WaitingRevisions} revisions to send";
@@ -191,7 +191,7 @@ internal sealed class SimulatedProcess
     /// <summary>Returns the shard's events that this checkpoint makes durable.</summary>
     public IReadOnlyList<ShardEvent> EventsOf(ShardCheckpoint checkpoint) => Events.Of(checkpoint);
 
-    /// <summary>For one planted bug: the state as it was when the takeover began.</summary>
+    /// <summary>Returns the state from the start of the takeover, for one planted bug.</summary>
     public RecoveredShard? ReadEarly(ShardId shard) => EarlyReads.Remove(shard, out var read) ? read : null;
 
     /// <summary>Executes an effect of an executor on the components that all executors share.</summary>

@@ -17,7 +17,7 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
 
     private World World => cluster.World;
 
-    /// <param name="report">Hears once how it ended, if the process still lives.</param>
+    /// <param name="report">Called once with the delivery status, if the process is still alive.</param>
     public void Send(OutboxEntry entry, string? origin, Action<SendStatus> report)
     {
         var message = new Message(entry, origin, report);
@@ -29,7 +29,7 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
 
         if (!partitions.TryGetValue(entry.Destination, out var partition)) partitions.Add(entry.Destination, partition = new Partition(entry.Destination));
         partition.Waiting.Enqueue(message);
-        // What is sent at the same moment travels together.
+        // Messages that are sent at the same moment are batched together.
         if (partition.IsPlanned) return;
         partition.IsPlanned = true;
         World.After(World.Between(0, 5), () => process.Post(() =>
@@ -39,7 +39,7 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
         }));
     }
 
-    /// <summary>Takes nothing more; what has not left is given up, what has may still arrive.</summary>
+    /// <summary>Ends the producer. Unsent messages fail, and sent messages may still arrive.</summary>
     public void End(string why)
     {
         if (hasEnded) return;
@@ -73,12 +73,12 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
         partition.Flight++;
         if (!link.To || World.Chance(faults.SendLost))
         {
-            // With its connection; what follows on it goes by another one.
+            // The batch is lost with its connection, and later batches use a new connection.
             World.After(World.Between(50, 1_000), () => OnResponse(partition, batch, BatchResponse.Failed));
             return;
         }
 
-        // One connection keeps the order, and what was on an earlier one may come after it.
+        // A connection preserves order, but a batch on an earlier connection may arrive later.
         var delay = World.Chance(faults.SendLate) ? World.Between(50, 1_500) : World.Between(1, 10);
         var isLeft = World.Chance(faults.SendLate);
         var arrivesMs = World.NowMs + delay;
@@ -124,13 +124,13 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
     /// <summary>A broker's response to a record batch.</summary>
     internal enum BatchResponse
     {
-        /// <summary>It is there, from now on or since before.</summary>
+        /// <summary>The broker has stored the batch, in this request or an earlier one.</summary>
         Taken,
 
-        /// <summary>Not now: it is sent again.</summary>
+        /// <summary>The request failed temporarily, so the batch is sent again.</summary>
         Failed,
 
-        /// <summary>Never.</summary>
+        /// <summary>The broker rejected the batch permanently.</summary>
         Refused,
     }
 

@@ -33,9 +33,9 @@ internal sealed class SimulatedStore
     private IReadOnlyList<PartitionRow> backupSources = [];
     private readonly Dictionary<(TopicPartition Partition, long Version), long> leastAtApply = [];
 
-    // What the whole timeline of so many entries came to.
+    // A cached replay of the whole timeline, and the number of entries that it covers.
     private (int Entries, MemoryCheckpointStore? Copy) whole;
-    /// <summary>The number of shards with which it began.</summary>
+    /// <summary>The initial number of shards.</summary>
     public int FirstShards { get; }
 
     public SimulatedStore(Cluster cluster, string storeId)
@@ -45,22 +45,22 @@ internal sealed class SimulatedStore
         store = Open(storeId);
     }
 
-    /// <summary>What led to the state that the store holds now: without what a restored backup has undone.</summary>
+    /// <summary>The operations that led to the store's current state, without those that a restore has rolled back.</summary>
     public IReadOnlyList<StoreEntry> Timeline => timeline;
 
-    /// <summary>Raised by each restored backup; a request made to an earlier one never arrives.</summary>
+    /// <summary>A counter that each restore increments. A request to an earlier generation never arrives.</summary>
     public int Generation { get; private set; }
 
     public bool IsDown { get; set; }
 
     public bool HasBackup => backup is not null;
 
-    /// <summary>The epoch in which a shard can be committed now.</summary>
+    /// <summary>Returns the epoch in which a shard can currently commit.</summary>
     public Epoch EpochOf(ShardId shard) => fences.TryGetValue(shard, out var fence) ? fence.Epoch : default;
 
     public void Backup() => (backup, backupSources) = (timeline.Count, Sources([]));
 
-    /// <summary>The backup comes back, under a new store id.</summary>
+    /// <summary>Restores the backup under a new store id.</summary>
     public void Restore(string storeId)
     {
         timeline.RemoveRange(backup!.Value, timeline.Count - backup.Value);
@@ -71,7 +71,7 @@ internal sealed class SimulatedStore
         Sources(backupSources);
     }
 
-    /// <summary>How far the outputs go that the restored store remembers, as <c>analytics store renew</c> writes it down.</summary>
+    /// <summary>Returns the ends of the output sequences that the restored store knows, as <c>analytics store renew</c> records them.</summary>
     public IReadOnlyList<EarlierStream> EndsOf(string storeId)
     {
         List<EarlierStream> ends = [new(new OriginStream(storeId, new ShardId(0), "", 0), 0)];
@@ -84,10 +84,10 @@ internal sealed class SimulatedStore
         return ends;
     }
 
-    /// <summary>The number of the configuration's newest version.</summary>
+    /// <summary>The number of the newest configuration version.</summary>
     public long Version { get; private set; } = 1;
 
-    /// <summary>Somebody applies the next version. All of them change the rules of routing.</summary>
+    /// <summary>Applies the next configuration version. Every version changes the routing rules.</summary>
     public void Apply()
     {
         var next = Version + 1;
@@ -98,11 +98,11 @@ internal sealed class SimulatedStore
         cluster.World.Note($"configuration version {Version} is applied");
     }
 
-    /// <summary>Which versions count where in a partition.</summary>
+    /// <summary>Returns which versions apply at which offsets of a partition.</summary>
     public SourceRules Rules(SourcePartition source)
     {
         var rules = Now(store.ReadRulesAsync([source], default)).Single();
-        // The planted bug: a version begins at the position of the hindmost shard.
+        // Planted bug: a version starts at the position of the slowest shard.
         return !cluster.Bug.RulesFromSlowest ? rules : rules with
         {
             Rules = [.. rules.Rules.Select(one =>
@@ -111,7 +111,7 @@ internal sealed class SimulatedStore
     }
 
     /// <summary>
-    /// The version that counts at an offset of a partition, in its newest life; of a source keyed by station that which its shard ran when
+    /// Returns the version that applies at an offset of a partition's newest incarnation. For a keyed source, returns the version that its shard ran when
     /// it committed the offset.
     /// </summary>
     public long VersionAt(TopicPartition partition, long offset) => cluster.Settings.IsKeyed(partition.Topic)
@@ -119,7 +119,7 @@ internal sealed class SimulatedStore
         : Rules(new SourcePartition(partition.Topic, Sources([]).FirstOrDefault(row => row.Partition == partition)?.Incarnation ?? 0, partition.Partition))
         .VersionAt(offset);
 
-    /// <summary>Changes the number of shards, or tells what they have to do first.</summary>
+    /// <summary>Changes the number of shards, or returns the steps that the shards must complete first.</summary>
     public IReadOnlyList<string> Reshard(int shards)
     {
         var missing = Reshard(store, shards);
@@ -128,15 +128,15 @@ internal sealed class SimulatedStore
         return missing;
     }
 
-    /// <summary>What a shard's stations owe and wait for.</summary>
+    /// <summary>Returns a shard's station rows, which hold the pending calls and timers.</summary>
     public IReadOnlyList<EntityState> StationRows(ShardId shard) => Now(store.ReadEntitiesAsync(shard, EntityKind.Station, null, default));
 
-    /// <summary>Where the shards stand, by their last checkpoints.</summary>
+    /// <summary>Returns the positions of all shards as of their last checkpoints.</summary>
     public IReadOnlyList<PartitionPosition> AllPositions() => [.. ShardPositions().Select(position => position.Position)];
 
     public IReadOnlyList<ShardPosition> ShardPositions() => Now(store.ReadPositionsAsync(default));
 
-    /// <summary>What is known of source partitions.</summary>
+    /// <summary>Updates the metadata of source partitions and returns all rows.</summary>
     public IReadOnlyList<PartitionRow> Sources(IReadOnlyList<PartitionRow> changed) => Now(store.UpdateSourcesAsync(changed, default));
 
     public RecoveredShard TakeOver(ShardId shard, SimulatedProcess process)
@@ -176,10 +176,10 @@ internal sealed class SimulatedStore
         return outcomes;
     }
 
-    /// <summary>What a takeover would read now, without taking over: for the checkers, and for one planted bug.</summary>
+    /// <summary>Returns what a takeover would read, without taking over. The checkers and one planted bug use this.</summary>
     public RecoveredShard Peek(ShardId shard)
     {
-        // In a change of their number all shards have had a part.
+        // Resharding involves all shards, so the whole timeline must be replayed.
         if (timeline.Exists(entry => entry is Resharded))
         {
             if (whole.Entries != timeline.Count) whole = (timeline.Count, Replayed(timeline));
@@ -233,13 +233,13 @@ internal sealed class SimulatedStore
         }
     }
 
-    // The planted bug: the store takes a checkpoint of whatever epoch and number as the expected one.
+    // Planted bug: the store accepts a checkpoint with any epoch and number.
     private ShardCheckpoint Unfence(ShardCheckpoint checkpoint)
     {
         var (epoch, number) = fences[checkpoint.Shard];
         return checkpoint with { Epoch = epoch, Number = number + 1 };
     }
 
-    // The memory store answers before it returns.
+    // The in-memory store completes synchronously.
     private static T Now<T>(ValueTask<T> answered) => answered.AsTask().GetAwaiter().GetResult();
 }

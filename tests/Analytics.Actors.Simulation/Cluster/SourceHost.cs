@@ -35,10 +35,10 @@ internal sealed class SourceHost
 
     private World World => cluster.World;
 
-    // Before the number of shards changes, what one of them reads alone stays unread.
+    // Keyed topics are not read while the shards are aligned for resharding.
     private IEnumerable<TopicPartition> Partitions => cluster.Sources.Where(source => !(process.AlignsShards && process.Settings.IsKeyed(source.Topic)));
 
-    /// <summary>All partitions can be read.</summary>
+    /// <summary>True if all partitions have been opened.</summary>
     public bool HasOpened => opening.Count == 0;
 
     public IEnumerable<string> PendingWork
@@ -63,7 +63,7 @@ internal sealed class SourceHost
     public bool IsCurrent(TopicPartition partition) =>
         incarnations.TryGetValue(partition, out var opened) && opened == cluster.Log.Incarnation(partition) && !opening.Contains(partition);
 
-    /// <summary>A record landed, or the topic was made anew.</summary>
+    /// <summary>Handles an appended record or a re-created topic.</summary>
     public void Landed(TopicPartition partition)
     {
         foreach (var stream in Enum.GetValues<FetchStream>())
@@ -74,7 +74,7 @@ internal sealed class SourceHost
 
     public void Close() => readings.Clear();
 
-    /// <summary>The rules may have changed.</summary>
+    /// <summary>Reopens all partitions, because the routing rules may have changed.</summary>
     public void OpenAll()
     {
         foreach (var partition in Partitions) Open(partition);
@@ -179,10 +179,10 @@ internal sealed class SourceHost
             },
             var other => throw new InvalidOperationException($"{other}"),
         };
-        // Somebody else may have changed the row meanwhile: then all is looked at anew.
+        // If another node has changed the row meanwhile, the opening is retried.
         if (place != row && !cluster.Store.Sources([place]).Contains(place)) return null;
         cluster.Checkers.Incarnations.TryAdd(new SourcePartition(partition.Topic, place.Incarnation, partition.Partition), log.Incarnation(partition));
-        // What was trimmed before anybody had read it is no gap: nobody had a position.
+        // Records that were trimmed before any shard had a position are not a gap.
         if (row is null) cluster.Checkers.Skipped(partition, 0, place.Next);
         var rules = cluster.Store.Rules(new SourcePartition(partition.Topic, place.Incarnation, partition.Partition));
         return new SourceOpening(partition, place.Incarnation, place.Next, facts.Log.Low, facts.Log.Low, cluster.Bug.OnRules(rules))
@@ -203,7 +203,7 @@ internal sealed class SourceHost
         World.After(World.Between(1, 30), () => process.Post(() =>
         {
             reading.IsPlanned = false;
-            // Another order supersedes this one.
+            // A newer read command has superseded this one.
             if (!readings.TryGetValue((partition, stream), out var current) || current != reading || reading.IsPaused) return;
             if (!cluster.Network.CanFetch(process.Node))
             {
@@ -211,7 +211,7 @@ internal sealed class SourceHost
                 return;
             }
 
-            // The broker says that the offset is outside its log.
+            // The broker reports that the offset is out of range.
             if (reading.Life != cluster.Log.Incarnation(partition) || reading.Next < cluster.Log.Start(partition))
             {
                 readings.Remove((partition, stream));
@@ -231,7 +231,7 @@ internal sealed class SourceHost
         for (var count = World.Between(1, 10); count > 0 && reading.Next < end; reading.Next++)
         {
             var record = cluster.Log.At(partition, reading.Next);
-            // Nobody is given one: what is behind it comes together with the next record.
+            // Consumers never receive markers. The offset after a marker arrives with the next record.
             if (record.IsMarker) continue;
             count--;
             var given = new LogRecord(partition, reading.Next, record.TimestampMs, record.Value, record.Key, record.Origin, HasValue: !record.IsEmpty)
@@ -251,7 +251,7 @@ internal sealed class SourceHost
         return runs;
     }
 
-    // One that comes late is overtaken by others, which the shards cannot take then, and may find the partition opened anew.
+    // A delayed run is overtaken by later runs, which the shards then cannot accept. It may also arrive after the partition was reopened.
     private void Give(RoutedRun run, FetchStream stream)
     {
         World.Log(() => $"{process.Name} has read {run.Partition} {run.From} to {run.To}, {stream}");

@@ -65,7 +65,7 @@ internal sealed class StoreClient(Cluster cluster, SimulatedProcess process, Sim
         var isGivenUp = World.Chance(faults.CommitLandsLate);
         if (isGivenUp)
         {
-            // The connection is lost while the transaction is on its way: the node gives the shards up, and then it commits.
+            // The connection is lost while the transaction is in flight. The node gives up the shards, and the transaction commits afterwards.
             World.After(World.Between(1, 20), () => Report(new CommitUnknown("simulated, on its way")));
             delay = World.Between(20, 1_500);
         }

@@ -103,7 +103,7 @@ internal sealed class Disturbances(Cluster cluster)
         });
     }
 
-    // Both ways, or one: then requests arrive and answers do not, or the other way round.
+    // Cuts both directions, only the responses, or only the requests.
     private void Cut(Link link, string what)
     {
         var way = World.Random.Next(3);
@@ -147,11 +147,11 @@ internal sealed class Disturbances(Cluster cluster)
         World.Note($"{source} begins at {start} now");
     }
 
-    // The topic of global data: a batch's id is topic, partition and offset, so that one of stations would repeat ids.
+    // Only the global topic is re-created. A batch id consists of topic, partition and offset, so re-creating a station topic would repeat ids.
     private void Recreate()
     {
         var source = new Core.TopicPartition(Workload.Calendar, 0);
-        // A known limit: before the store knows a record of the topic, nothing tells that another one stands in its place.
+        // Known limitation: a re-creation cannot be detected until the store has the digest of a record of the topic.
         var isKnown = cluster.Store.AllPositions().Any(position => position.Partition == source && position.HasDigest);
         if (cluster.Log.End(source) > 0 && !isKnown) return;
         World.Note($"{source} is deleted with {cluster.Log.End(source)} records and made again");

@@ -36,7 +36,7 @@ internal static class CallBugs
         },
     ];
 
-    // The result of a call past its time is taken for that of the next call of the same station and module.
+    // The result of a timed-out call is mistaken for the result of the next call of the same station and module.
     private static PlantedBug LateAnswerIntoWrongBatch()
     {
         var calls = new Dictionary<CallId, ModuleCall>();
@@ -60,7 +60,7 @@ internal static class CallBugs
         };
     }
 
-    // The answer to a call of an earlier epoch is taken for that of whatever the station's module is asked now.
+    // The outcome of a call from an earlier epoch is attributed to the current call of the same station and module.
     private static PlantedBug AnswerOfEarlierEpoch()
     {
         var calls = new Dictionary<CallId, ModuleCall>();
@@ -80,7 +80,7 @@ internal static class CallBugs
         };
     }
 
-    // Two answers that come after each other change places.
+    // Swaps the outcomes of two consecutive calls.
     private static Func<SimulatedProcess, NodeMessage, IEnumerable<NodeMessage>> Swap()
     {
         CallReturned? held = null;

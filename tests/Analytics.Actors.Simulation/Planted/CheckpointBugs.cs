@@ -49,7 +49,7 @@ internal static class CheckpointBugs
             checkpoint => checkpoint with { ShardState = Without(checkpoint.ShardState) }),
     ];
 
-    // Each position is that of the checkpoint before: state and position are two transactions.
+    // Each checkpoint stores the positions of the previous one, as if state and positions were separate transactions.
     private static PlantedBug PositionsStoredLate()
     {
         var before = new Dictionary<(string, ShardId, Epoch), IReadOnlyList<PartitionPosition>>();

@@ -21,7 +21,7 @@ internal static class CommandBugs
         ExecutedAgain,
     ];
 
-    // The operator hears that it is done before the checkpoint has committed.
+    // The operator receives the confirmation before the checkpoint has committed.
     private static PlantedBug DoneTooEarly()
     {
         StationCommandIssued? order = null;

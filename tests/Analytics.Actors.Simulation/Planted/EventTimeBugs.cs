@@ -52,7 +52,7 @@ internal static class EventTimeBugs
         span.Window = window.ToByteString();
     }
 
-    // What the nodes' modules are called for, other than their configuration says.
+    // Creates a bug that gives the nodes' modules different event-time windows than the configuration declares.
     private static Func<PlantedBug> InModules(string name, string breaks, Func<SpanConfiguration, SpanConfiguration> change) =>
         () => new PlantedBug(name, breaks)
     {

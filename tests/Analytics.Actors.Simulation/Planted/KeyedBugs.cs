@@ -23,7 +23,7 @@ internal static class KeyedBugs
         () => InOutbox("misplaced-sent-twice", "3: a part is sent under one place", MessageChannel.Events, value =>
         {
             var envelope = PartsEnvelope.Parser.ParseFrom(value);
-            // What a new owner sends again was changed before.
+            // Skip records that a new owner resends, because they were already changed.
             foreach (var record in envelope.Records.Where(record => record.Parts[^1].Ordinal == 0))
             {
                 var again = record.Parts[^1].Clone();
@@ -54,7 +54,7 @@ internal static class KeyedBugs
         MisplacedAppliedHere,
     ];
 
-    // In what is stored and in what is told alike.
+    // Applies the change to both the stored outbox entries and the sent messages.
     private static PlantedBug InOutbox(string name, string breaks, string kind, Func<byte[], IMessage> change)
     {
         ShardMessage Change(ShardMessage message)
@@ -82,7 +82,7 @@ internal static class KeyedBugs
         };
     }
 
-    // A station of another shard gets a name of its own here, so that the shard keeps the part.
+    // Renames a station of another shard so that it hashes to this shard, which then applies the station event.
     private static PlantedBug MisplacedAppliedHere()
     {
         var shards = 0;

@@ -68,7 +68,7 @@ internal static class MessageBugs
         },
     };
 
-    // Another name of its lane makes a repeat look like something new.
+    // Changes the channel name of a duplicate, so that the duplicate looks new.
     private static PlantedBug TakenTwice()
     {
         var seen = new HashSet<(int, int, string, long)>();

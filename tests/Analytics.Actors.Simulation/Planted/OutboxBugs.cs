@@ -51,7 +51,7 @@ internal static class OutboxBugs
         ? KeyValuePair.Create(header.Key, (origin with { Partition = 0 }).ToString())
         : header;
 
-    // The entries of a checkpoint leave with the order to commit it.
+    // The outbox entries of a checkpoint are sent together with the commit request.
     private static PlantedBug ReleasedEarly()
     {
         var sent = new HashSet<(ShardId, Epoch, TopicPartition, long)>();
@@ -79,5 +79,4 @@ internal static class OutboxBugs
         };
     }
 
-    // Each dead letter is written again by the next checkpoint, under the sequence after the last one.
 }

@@ -37,7 +37,7 @@ internal static class OwnershipBugs
     private static PlantedBug Outcome(string name, string breaks, Func<NodeMessage, bool> isTaken) =>
         new(name, breaks) { OnCommitEnded = (count, outcome) => isTaken(outcome) ? AllCommitted(count) : outcome };
 
-    // It waits for somebody else to take the shard over, but Kafka has given it to nobody else.
+    // A fenced owner waits for another node to take the shard over, but Kafka has not reassigned the shard.
     private static PlantedBug FencedNeverReturns()
     {
         var fenced = new HashSet<(string, ShardId)>();

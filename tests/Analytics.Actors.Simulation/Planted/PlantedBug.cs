@@ -15,10 +15,10 @@ namespace Analytics.Actors.Simulation;
 /// <param name="Breaks">A one-line statement of the invariant that the bug breaks.</param>
 internal record PlantedBug(string Name, string Breaks)
 {
-    /// <summary>What a node hears instead of a fact.</summary>
+    /// <summary>Replaces a message that a node receives.</summary>
     public Func<SimulatedProcess, NodeMessage, IEnumerable<NodeMessage>> OnMessage { get; init; } = (_, message) => [message];
 
-    /// <summary>What a host hears instead of an order of its node.</summary>
+    /// <summary>Replaces an effect that a node sends to its host.</summary>
     public Func<SimulatedProcess, NodeEffect, IEnumerable<NodeEffect>> OnEffect { get; init; } = (_, effect) => [effect];
 
     /// <summary>Replaces the outcome of a commit with this many checkpoints.</summary>
@@ -36,52 +36,52 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>Each executor isolates calls as if it were the only executor of its process.</summary>
     public bool IsolatesPerExecutor { get; init; }
 
-    /// <summary>What a reader takes apart instead of a source record.</summary>
+    /// <summary>Replaces a source record before the reader splits it.</summary>
     public Func<SimulatedProcess, LogRecord, IEnumerable<LogRecord>> OnSource { get; init; } = (_, record) => [record];
 
-    /// <summary>By which rules a partition is opened, instead of those that the store says.</summary>
+    /// <summary>Replaces the stored routing rules with which a partition is opened.</summary>
     public Func<SourceRules, SourceRules> OnRules { get; init; } = rules => rules;
 
     /// <summary>The reader reports that it has reached the end of the log although unread records remain.</summary>
     public bool SkipsUnread { get; init; }
 
-    /// <summary>Where logs end the host says without asking: nothing is to be read.</summary>
+    /// <summary>The host reports that nothing is left to read, without requesting the log end offsets.</summary>
     public bool SeesNoEnds { get; init; }
 
-    /// <summary>What is read and written instead where the number of shards changes.</summary>
+    /// <summary>Replaces the rows that resharding reads and writes.</summary>
     public Func<IShardRows, IShardRows> OnReshard { get; init; } = rows => rows;
 
     /// <summary>Resharding proceeds without first aligning the shards' positions.</summary>
     public bool SkipsAlignment { get; init; }
 
-    /// <summary>The store takes a checkpoint of any epoch.</summary>
+    /// <summary>The store accepts a checkpoint of any epoch.</summary>
     public bool StoreWithoutFence { get; init; }
 
-    /// <summary>A takeover reads the shard's state first and raises its epoch then.</summary>
+    /// <summary>A takeover reads the shard's state before it raises the epoch.</summary>
     public bool ReadsBeforeRaising { get; init; }
 
-    /// <summary>A takeover leaves the epoch as it is.</summary>
+    /// <summary>A takeover does not raise the epoch.</summary>
     public bool RaisesNoEpoch { get; init; }
 
-    /// <summary>A source partition keeps its incarnation when its topic was made anew.</summary>
+    /// <summary>A source partition keeps its incarnation when its topic is re-created.</summary>
     public bool KeepsIncarnation { get; init; }
 
-    /// <summary>A restored backup goes on under the id that it had.</summary>
+    /// <summary>A restored backup keeps its previous store id.</summary>
     public bool KeepsStoreId { get; init; }
 
-    /// <summary>Settings of the nodes other than the checkers know.</summary>
+    /// <summary>Gives the nodes other settings than the checkers know.</summary>
     public Func<ShardSettings, ShardSettings> OnSettings { get; init; } = settings => settings;
 
     /// <summary>A new version applies from the position of the slowest shard instead of the fastest.</summary>
     public bool RulesFromSlowest { get; init; }
 
-    /// <summary>Outputs are sent without waiting for the one before.</summary>
+    /// <summary>Outputs are sent without waiting for the previous output.</summary>
     public bool SendsWithoutWaiting { get; init; }
 
-    /// <summary>After a failed send the next output follows.</summary>
+    /// <summary>The host sends the next output after a failed send.</summary>
     public bool SendsNextAfterFailure { get; init; }
 
-    /// <summary>The host takes a broker to know its producer for ever.</summary>
+    /// <summary>The host assumes that a broker never forgets its producer.</summary>
     public bool ForgetsNoProducer { get; init; }
 
     /// <summary>The host immediately sends the entries that follow a rejected entry.</summary>

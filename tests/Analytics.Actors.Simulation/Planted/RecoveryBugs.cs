@@ -65,7 +65,7 @@ internal static class RecoveryBugs
             [message is StationsLoaded loaded ? loaded with { Rows = loaded.Rows.Select(change).OfType<EntityState>().ToList() } : message],
     };
 
-    // A station that was passivated comes back as it was when it was first read.
+    // A passivated station is reloaded with the state from its first load.
     private static PlantedBug StaleLoad()
     {
         var first = new Dictionary<(string, ShardId, Epoch, EntityKind, string), EntityState>();

@@ -22,7 +22,7 @@ internal static class ReshardBugs
         () => new("reshard-drops-owed-calls", "7: a trigger is answered") { OnReshard = rows => new Rows(rows) { OnMove = WithoutTriggers } },
     ];
 
-    // All stand where the foremost does, it is said.
+    // Falsely reports that all shards are at the position of the furthest shard.
     private static StoredShards AtOnePlace(StoredShards shards)
     {
         var most = shards.Positions.GroupBy(position => position.Position.Partition)

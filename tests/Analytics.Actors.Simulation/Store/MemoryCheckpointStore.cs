@@ -13,7 +13,7 @@ namespace Analytics.Actors.Simulation;
 /// <param name="clockMs">The clock that ages node rows, in Unix milliseconds. If it is null, time does not advance.</param>
 internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? clockMs = null) : ICheckpointStore, IClusterStore, IReshardStore
 {
-    // One store may be shared by hosts that do have threads (a demo without a database); a simulation never waits here.
+    // Multithreaded hosts may share one store, as in a demo without a database. A simulation never blocks on this lock.
     private readonly Lock gate = new();
     private readonly Dictionary<TopicPartition, PartitionRow> sources = [];
     private readonly Dictionary<string, string> rules = new(StringComparer.Ordinal);
@@ -21,7 +21,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
     private string? group;
     private int count;
 
-    // Every shard that there ever was; those from the count on are no more.
+    // All shards that have ever existed. Those at or above the shard count were removed by resharding.
     private List<Shard> shards = [];
 
     private IEnumerable<Shard> Present => shards.Take(count);
@@ -58,7 +58,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         ShardCheckpoint.RequireOnePerShard(checkpoints);
         lock (gate)
         {
-            // All refusals come before the first change: the group commits as a whole, or not at all.
+            // Validate all checkpoints before the first change, so that the group commits atomically.
             foreach (var checkpoint in checkpoints) OfOwner(checkpoint.Shard).Verify(checkpoint);
             var outcomes = new CheckpointOutcome[checkpoints.Count];
             for (var i = 0; i < outcomes.Length; i++) outcomes[i] = Commit(checkpoints[i]);
@@ -219,7 +219,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
             : throw new ArgumentOutOfRangeException(nameof(shard), shard, $"The store has the shards 0 to {count - 1}.");
     }
 
-    // Whoever still believes to own one that is no more is fenced.
+    // A removed shard is still found, so that its former owner is fenced.
     private Shard OfOwner(ShardId shard) => Ever(shard) ?? Find(shard);
 
     private Shard? Ever(ShardId shard)
@@ -232,7 +232,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
     {
         var outcome = OfOwner(checkpoint.Shard).Commit(checkpoint);
         if (outcome != CheckpointOutcome.Committed) return outcome;
-        // Letters of shards that are no more.
+        // Updates the dead letters of removed shards.
         foreach (var change in checkpoint.DeadLettersChanged.Where(change => change.FormerShard is not null)) Ever(change.FormerShard!.Value)?.Change(change);
         if (checkpoint.DeadLettersExpired is { } expired)
         {
@@ -264,7 +264,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         public ShardOwner Owner => new(owner, new Epoch(epoch));
         private string owner = "";
 
-        /// <summary>The version that a commit has to know at least.</summary>
+        /// <summary>The minimum configuration version that a commit must have.</summary>
         public long Rules { get; set; }
 
         public ShardOwnerRow OwnerRow(ShardId shard) => new(shard, released ? "" : owner, new Epoch(epoch), released);
@@ -298,7 +298,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
             };
         }
 
-        /// <summary>Throws where the checkpoint breaks an invariant of the shard that made it.</summary>
+        /// <summary>Throws if the checkpoint breaks an invariant of its shard.</summary>
         public void Verify(ShardCheckpoint checkpoint)
         {
             if (IsFenced(checkpoint)) return;

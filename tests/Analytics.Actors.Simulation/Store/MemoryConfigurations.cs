@@ -17,9 +17,9 @@ internal sealed class MemoryConfigurations
 
     public IReadOnlyList<ConfigurationVersion> List() => [.. versions.Select(version => version with { Text = "" }).Reverse()];
 
-    /// <param name="sources">All that are known.</param>
-    /// <param name="positions">Of all shards.</param>
-    /// <param name="ask">Has every shard's row ask for a version.</param>
+    /// <param name="sources">All known source partitions.</param>
+    /// <param name="positions">The positions of all shards.</param>
+    /// <param name="ask">Sets the minimum configuration version in every shard's row.</param>
     public ConfigurationOutcome Apply(ConfigurationChange change, IEnumerable<PartitionRow> sources, IEnumerable<PartitionPosition> positions, Action<long> ask)
     {
         if (change.Expected != Current) return new ConfigurationOutcome(false, Current);

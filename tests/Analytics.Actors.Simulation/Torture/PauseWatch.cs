@@ -11,12 +11,12 @@ internal sealed class PauseWatch(Cluster cluster)
 {
     private const int EveryMs = 5;
 
-    /// <summary>A read, its stations' rows and the decision take less than this.</summary>
+    /// <summary>An upper bound for fetching a record, loading its stations and applying it.</summary>
     private const int StillMs = 300;
 
     private readonly Dictionary<ShardId, Seen> shards = [];
 
-    /// <summary>How long nobody ran a shard that moved, ms, one per move.</summary>
+    /// <summary>For each move, how long the shard had no running owner, in milliseconds.</summary>
     public List<long> Pauses { get; } = [];
 
     public void Start(long untilMs) => cluster.World.After(EveryMs, () =>

@@ -53,7 +53,7 @@ internal static class RebalanceTorture
                 world.After(world.Between(1_000, 9_000), () => cluster.Join(joining));
             }
 
-            // Any of the six may be the last.
+            // Any of the six nodes may be the one that remains.
             foreach (var node in Enumerable.Range(0, Nodes).OrderBy(_ => random.Next()).Skip(1).ToList())
             {
                 var isKilled = world.Chance(0.3);
@@ -80,8 +80,8 @@ internal static class RebalanceTorture
         return new TortureResult(seed, verdict, cluster.Checkers.Findings, watch.Pauses, cluster.Checkers.EventsApplied, world.History);
     }
 
-    /// <summary>Rounds on all processors, and their figures.</summary>
-    /// <returns>An exit code.</returns>
+    /// <summary>Runs rounds on all processors and prints their statistics.</summary>
+    /// <returns>The exit code of the process.</returns>
     public static int RunAll(int first, int rounds, TextWriter output)
     {
         var begun = System.Diagnostics.Stopwatch.StartNew();

@@ -11,7 +11,7 @@ internal sealed partial class Workload
 {
     public const string Readings = "READINGS", Tally = "tally", Revise = "revise", Both = "both";
 
-    // How long stations speak, and how long they are silent.
+    // The length of the phases in which a station sends or is silent.
     private const int SpellMs = 3_000;
 
     private readonly Queue<(string Value, long SentMs)> kept = [];
@@ -21,26 +21,26 @@ internal sealed partial class Workload
             "READINGS": { "station": "stationId", "keyed": KEYED, "start": "earliest", "outOfRange": "earliest", "envelope": "list", "mode": "append", "window": 1, "shape": "fields", "fields": ["reading"], "time": "at" }
         """;
 
-    /// <summary>The modules for windows of event time: in the first version of a configuration, and in those that differ from it.</summary>
+    /// <summary>The modules with event-time windows, in the first configuration version and in the versions that differ from it.</summary>
     private static IReadOnlyList<(string First, string Other)> Gathers =>
     [
         ("", ""),
-        // Another lateness, and another length.
+        // These two cases change the lateness and the length.
         (Of(Tally, "3s", "0s"), Of(Tally, "3s", "1500ms")),
         (Of(Revise, "2s", "500ms", "1min"), Of(Revise, "3s", "500ms", "1min")),
-        // One is removed, one is added.
+        // These two cases remove and add a module.
         (Of(Tally, "2s", "1s") + Of(Both, "4s", "0s", "5s"), Of(Both, "4s", "0s", "5s")),
         (Of(Both, "2500ms", "1s"), Of(Both, "2500ms", "1s") + Of(Revise, "5s", "0s", "20s")),
     ];
 
-    /// <summary>Half of the seeds have windows of event time.</summary>
+    /// <summary>Draws a pipeline. Half of the seeds have event-time windows.</summary>
     public static PipelineConfiguration Draw(Random random)
     {
         var plain = Pipelines.Count / Gathers.Count;
         return random.Next(2) == 0 ? Pipelines[random.Next(plain)] : Pipelines[random.Next(plain, Pipelines.Count)];
     }
 
-    /// <summary>The modules for windows of event time that a version has.</summary>
+    /// <summary>Returns the modules of a configuration version that have event-time windows.</summary>
     public static IEnumerable<ModuleConfiguration> GatheringIn(PipelineConfiguration first, long version) =>
         Version(first, version).Modules.Values.Where(module => module.Span is not null);
 
@@ -53,7 +53,7 @@ internal sealed partial class Workload
         return $$""", "{{module}}": { "topics": [{{topics}}], "requires": "any", "trigger": { "window": "{{length}}", "lateness": "{{lateness}}"{{late}} } }""";
     }
 
-    // A record holds what one station has to say: often one entry.
+    // A record holds the entries of one station, often a single entry.
     private void ProduceReadings(string value, long sentMs)
     {
         if (log.IsDown || kept.Count > 0)
@@ -66,7 +66,7 @@ internal sealed partial class Workload
         SendReadings(value, sentMs);
     }
 
-    // What producers have kept while there was no broker comes in its order.
+    // Producers send the records that they buffered during a broker outage in their original order.
     private void SendKept()
     {
         for (var count = world.Between(1, 5); !log.IsDown && count > 0 && kept.TryDequeue(out var next); count--) SendReadings(next.Value, next.SentMs);
@@ -84,7 +84,7 @@ internal sealed partial class Workload
             sentMs);
     }
 
-    // A station's clock may be a little ahead.
+    // The delay can be negative, because a station's clock may be slightly ahead.
     private long Delay() => world.Random.Next(8) switch
     {
         0 => world.Between(2_000, 12_000),

@@ -14,7 +14,7 @@ namespace Analytics.Actors.Simulation;
 internal sealed record ExpectedRecord(
     TopicPartition Partition, int Incarnation, long Offset, bool IsGlobal, IReadOnlyList<(string Station, int Index)> Events, IReadOnlyList<int> BadItems, string Value)
 {
-    /// <summary>It has no value: what the station that its key names has of the topic goes.</summary>
+    /// <summary>True for a tombstone, which deletes the topic's data of the station in its key.</summary>
     public bool IsRemoval { get; init; }
 }
 
@@ -58,7 +58,7 @@ internal sealed partial class Workload
 
     private readonly bool isTransactional;
 
-    /// <param name="isTransactional">Producers write each record in a transaction.</param>
+    /// <param name="isTransactional">True if producers write each record in a transaction.</param>
     public Workload(World world, SimulatedLog log, ShardSettings settings, int stationCount, bool isTransactional = false)
     {
         this.isTransactional = isTransactional;
@@ -69,24 +69,23 @@ internal sealed partial class Workload
     }
 
     /// <summary>
-    /// Each call for itself, and calls that share their triggers; METERS and STATES read by routers, and by the shards; the first ones without windows
-    /// of event time.
+    /// All pipeline variants: with and without coalescing, and with METERS and STATES keyed or not. The first variants have no event-time windows.
     /// </summary>
     public static IReadOnlyList<PipelineConfiguration> Pipelines { get; } = All(isOther: false);
 
     private static readonly IReadOnlyList<PipelineConfiguration> others = All(isOther: true);
 
     /// <summary>
-    /// The versions of a configuration by turns: every second one finds the stations of METERS and STATES under another member, so that the
-    /// parts of its records are other stations' in other shards, and has one module more.
+    /// Returns a configuration version. Every second version has an extra module and reads the station id of METERS and STATES from another field, so their
+    /// station events go to other stations and shards.
     /// </summary>
     public static PipelineConfiguration Version(PipelineConfiguration first, long version) =>
         IsOther(version) ? others[Pipelines.TakeWhile(pipeline => pipeline != first).Count()] : first;
 
-    /// <summary>The version is one of those that differ from the first.</summary>
+    /// <summary>Returns true for the versions that differ from the first.</summary>
     public static bool IsOther(long version) => version % 2 == 0;
 
-    /// <summary>What a record's parts must be under the version that routes it.</summary>
+    /// <summary>Returns the expected station events of a record under the version that routes it.</summary>
     public static ExpectedRecord Under(long version, ExpectedRecord record) =>
         record.Partition.Topic is Meters or States && IsOther(version) && !record.IsRemoval
         ? record with { Events = [.. record.Events.Select(part => (Other(part.Station), part.Index))] }
@@ -102,10 +101,10 @@ internal sealed partial class Workload
         new(Orders, 0), new(Orders, 1), new(Calendar, 0), new(Tariffs, 0), new(SpanOutput, 0), new(SpanOutput, 1),
     ];
 
-    /// <summary>Its records are about no station.</summary>
+    /// <summary>Returns true if the topic's records belong to no station.</summary>
     public static bool IsGlobal(string topic) => topic is Calendar or Tariffs;
 
-    /// <summary>The modules that a record of a topic calls, by itself or through the outputs of others.</summary>
+    /// <summary>Returns the modules that a record of a topic triggers, directly or through the outputs of other modules.</summary>
     public static IReadOnlyList<string> ModulesOf(string topic, long version) => topic switch
     {
         Meters => IsOther(version) ? [First, Second, Third, Extra] : [First, Second, Third],
@@ -116,13 +115,13 @@ internal sealed partial class Workload
 
     public List<ExpectedRecord> Expected { get; } = [];
 
-    /// <summary>Producers of topics that are keyed by station send nothing.</summary>
+    /// <summary>True while the producers of keyed topics are paused.</summary>
     public bool IsQuiet { get; set; }
 
-    /// <summary>There is another number of shards, and of partitions of the keyed topics: their producers go on.</summary>
+    /// <summary>Resumes the producers of keyed topics with the new number of shards and partitions.</summary>
     public void Use(ShardSettings changed) => (settings, IsQuiet) = (changed, false);
 
-    /// <summary>What an upload that is read back must come to.</summary>
+    /// <summary>Returns the expected station events of an upload that is consumed from its output topic.</summary>
     public ExpectedRecord UploadAt(SimulatedLog from, TopicPartition partition, long offset)
     {
         using var upload = JsonDocument.Parse(from.At(partition, offset).Value);
@@ -165,14 +164,14 @@ internal sealed partial class Workload
         }
     }
 
-    // Each counts from its time on, until the next one does, and names the one before it: so an input can be judged by itself.
+    // A tariff applies from its start time until the next one starts. It names its predecessor, so each input can be verified on its own.
     private void ProduceTariff(string value)
     {
         tariff = (value, Math.Max(tariff.FromMs, world.NowMs) + world.Between(1, 4_000), tariff.Price);
         Append(new TopicPartition(Tariffs, 0), new { price = value, after = tariff.After, startTime = Text(tariff.FromMs) }, true, [], [], value);
     }
 
-    // A station's records are all in one partition, so that their order is known.
+    // All records of a station go to one partition, so that their order is known.
     private void ProduceMeters(string value)
     {
         if (IsQuiet) return;
@@ -198,7 +197,7 @@ internal sealed partial class Workload
         Append(new TopicPartition(Meters, partition), items, false, parts, bad, value, settings.IsKeyed(Meters) ? chosen[0] : null);
     }
 
-    // One side of a station at a time, or none, and what both were last: so an input can be judged by itself.
+    // An item updates at most one of two fields and repeats the latest value of both, so each input can be verified on its own.
     private Dictionary<string, string> MeterOf(string station, string value)
     {
         var item = new Dictionary<string, string> { ["stationId"] = station, ["otherId"] = Other(station), ["value"] = value };
@@ -210,7 +209,7 @@ internal sealed partial class Workload
         return item;
     }
 
-    // The producer of a keyed topic keys one station in four wrongly, always in the same way.
+    // The producer of a keyed topic consistently sends one station in four to the wrong partition.
     private int MetersPartitionOf(string station)
     {
         var isWrong = settings.IsKeyed(Meters) && Murmur2.Partition(station + "?", 4) == 0;
@@ -223,7 +222,7 @@ internal sealed partial class Workload
         Append(new TopicPartition(Orders, Murmur2.Partition(station, 2)), new { stationId = station, order = value }, false, [(station, 0)], [], value);
     }
 
-    // One object, which nobody gathers: where it is keyed, shards take it without taking it apart first. Each fourth has no value.
+    // A state is a single object that no module batches, so a keyed topic takes the fast path. Every fourth record is a tombstone.
     private void ProduceState(string value)
     {
         if (IsQuiet) return;

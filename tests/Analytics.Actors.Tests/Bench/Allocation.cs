@@ -3,8 +3,8 @@ namespace Analytics.Actors.Tests.Bench;
 internal static class Allocation
 {
     /// <summary>
-    /// Bytes that an action allocates on this thread each time: the least of several runs. What the runtime makes now and then, while it compiles what
-    /// has become hot or has emptied its pools, is not the action's.
+    /// Returns the bytes that an action allocates on this thread. The minimum of several runs excludes occasional allocations by the runtime, such as for
+    /// tiered compilation or for refilling pools.
     /// </summary>
     public static long Of(Action action)
     {

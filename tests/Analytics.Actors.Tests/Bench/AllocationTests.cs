@@ -23,7 +23,7 @@ public sealed class AllocationTests(ITestOutputHelper output)
     public void A_hot_path_allocates_no_more_than_its_limit(string name)
     {
         var path = HotPath.All[name]();
-        // Pools fill, collections grow to their size, code is compiled.
+        // The warm-up fills pools, grows collections and compiles the code.
         for (var run = 0; run < WarmUps; run++)
         {
             path.Prepare();

@@ -111,7 +111,7 @@ public sealed class WorkloadTests
         var rows = json.RootElement.GetProperty("realTimeData");
         rows.GetArrayLength().ShouldBe(168);
         rows.EnumerateArray().ShouldAllBe(row => row.GetProperty("gunPower").GetProperty("outputPowerPerGunAvg").GetArrayLength() == 8);
-        // The same hour says the same in the next push.
+        // An hour has the same values in consecutive records.
         using var before = JsonDocument.Parse(day[^4].Value);
         rows[166].GetRawText().ShouldBe(before.RootElement.GetProperty("realTimeData")[167].GetRawText());
     }

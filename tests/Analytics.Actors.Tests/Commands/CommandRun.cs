@@ -9,10 +9,10 @@ namespace Analytics.Actors.Tests.CommandLines;
 /// <summary>Runs a command line as a user would, and holds its exit code and output.</summary>
 internal sealed record CommandRun(int Code, string Output, string Error)
 {
-    /// <summary>Each line of the output.</summary>
+    /// <summary>The lines of standard output.</summary>
     public IReadOnlyList<string> Lines => Output.TrimEnd('\n').Split('\n');
 
-    /// <summary>The words of the line that begins with this.</summary>
+    /// <summary>Returns the words of the first line that starts with this text.</summary>
     public string[] Row(string begins) =>
         (Lines.FirstOrDefault(line => line.TrimStart().StartsWith(begins, StringComparison.Ordinal))
             ?? throw new InvalidOperationException($"no line begins with {begins}: {Output}{Error}")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -24,7 +24,7 @@ internal sealed record CommandRun(int Code, string Output, string Error)
 
     public static Task<CommandRun> RunAsync(params string[] arguments) => RunAsync(null, arguments);
 
-    /// <summary>In a clone, where a script starts the workshop for its verbs.</summary>
+    /// <summary>Runs a command as in a checkout, where the launcher script provides the workshop commands.</summary>
     public static Task<CommandRun> InWorkshopAsync(params string[] arguments) => RunAsync(Workbench.Commands, arguments);
 
     private static async Task<CommandRun> RunAsync(WorkshopCommands? workshop, string[] arguments)
@@ -35,11 +35,11 @@ internal sealed record CommandRun(int Code, string Output, string Error)
         return new CommandRun(code, output.ToString(), error.ToString());
     }
 
-    /// <summary>One that goes on until Ctrl-C, which comes when it has written so much.</summary>
+    /// <summary>Runs a command that continues until Ctrl-C, and cancels it once its output satisfies the condition.</summary>
     public static Task<CommandRun> UntilAsync(LiveNode node, bool isTerminal, Func<string, bool> isEnough, params string[] arguments) =>
         UntilAsync(isTerminal, isEnough, [.. arguments, "--address", node.Address]);
 
-    /// <param name="isEnough">Gets what was written so far to standard output, and behind it to standard error.</param>
+    /// <param name="isEnough">Receives the standard output so far, followed by the standard error.</param>
     public static async Task<CommandRun> UntilAsync(bool isTerminal, Func<string, bool> isEnough, params string[] arguments)
     {
         using var stop = new CancellationTokenSource(Waiting.Timeout);

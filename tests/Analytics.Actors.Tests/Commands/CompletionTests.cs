@@ -17,7 +17,7 @@ public class CompletionTests
     [Trait("Tier", "Full")]
     public async Task The_next_word_is_completed(string line, string words)
     {
-        // What bash sets before it calls the function.
+        // The script sets the variables that bash sets before it calls a completion function.
         var script = $$"""
             analytics() { dotnet '{{Program}}' "$@"; }
             source <(analytics completion bash)
@@ -54,7 +54,7 @@ public class CompletionTests
     [Trait("Tier", "Full")]
     public async Task Zsh_completes_the_next_word(string line, string whole)
     {
-        // It completes in a terminal only: one is made, and the line is told after the key for it.
+        // Zsh completes only in a terminal, so the script opens a pseudo-terminal and prints the line after pressing Tab.
         var script = $$"""
             zmodload zsh/zpty
             zpty shell zsh -f -i

@@ -76,7 +76,7 @@ public sealed class MemberCommandTests : IDisposable
         var asked = false;
         var run = await CommandRun.UntilAsync(node, isTerminal: false, text =>
         {
-            // Something happens while it is followed.
+            // Report an event while the command is following.
             if (!asked && text.Contains("  joined  ", StringComparison.Ordinal))
             {
                 asked = true;
@@ -86,7 +86,7 @@ public sealed class MemberCommandTests : IDisposable
             return text.Contains("  gap  ", StringComparison.Ordinal);
         }, "cluster", "tail", "--since", "1h");
         run.Code.ShouldBe(0);
-        // A node that had no time to give a sign of itself joins again, and says so.
+        // A node that misses its heartbeats joins again and reports another event.
         run.Lines.Where(line => line.Contains("  joined  ", StringComparison.Ordinal)).ShouldBeUnique("each event once");
         run.Lines[^1].ShouldEndWith("METERS[0] goes on at 7\u00b7[2J");
     }

@@ -30,7 +30,7 @@ public sealed class ModuleCommandTests : IDisposable
         var made = await CommandRun.RunAsync("modules", "new", "peak_power", "--pipeline", pipeline);
         made.Code.ShouldBe(0, made.Error);
         made.Output.ShouldContain("python3 -m unittest discover");
-        // One line more, and every comment stays.
+        // The pipeline gains one line and keeps all comments.
         File.ReadAllLines(pipeline).Except(before).ShouldHaveSingleItem().ShouldContain("\"python:peak_power:peak_power\"");
         File.Exists(Path.Combine(folder, "modules", "test_peak_power.py")).ShouldBeTrue();
 
@@ -183,7 +183,7 @@ public sealed class ModuleCommandTests : IDisposable
         var tests = Path.Combine(folder, "modules", "Extra.Tests");
         var project = XDocument.Load(Path.Combine(tests, "Extra.Tests.csproj"));
         var program = Path.GetFullPath(Path.Combine(tests, project.Descendants("Analytics").Single().Value));
-        // What the test finds beside itself, by which modules of other kinds run in it.
+        // The test needs these files in its output folder to run Python modules and shipped modules.
         foreach (var (place, pattern) in new[] { ("python", "analytics_worker.py"), ("cluster-config/modules", "Analytics.Actors.Samples.dll") })
         {
             File.Exists(Path.Combine(program, place, pattern)).ShouldBeTrue();

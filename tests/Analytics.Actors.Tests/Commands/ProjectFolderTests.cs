@@ -44,7 +44,7 @@ public sealed class ProjectFolderTests : IDisposable
         (await RunAsync("modules", "new", "extra")).Code.ShouldBe(0);
         File.Exists(Path.Combine(folder, "modules", "extra.py")).ShouldBeTrue();
 
-        // A node that would take another one would start.
+        // If the node used a different pipeline file, it would start despite this error.
         await File.WriteAllTextAsync(pipeline, """{ "topics": { "T": { "windw": 1 } } }""");
         var (code, output) = await RunAsync("node");
         code.ShouldBe(2, output);

@@ -76,7 +76,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldStartWith($"Input for station {LiveNodeFixture.Odd}\n");
         run.Output.ShouldContain("loadForecast: 24 entries");
-        // One that the cluster does not have yet.
+        // This module is not deployed in the cluster yet.
         run = await CommandRun.AtAsync(node, "modules", "try", "electricity_price", "--station", LiveNodeFixture.Plain);
         (run.Code, run.Error.TrimEnd().Split('\n')[^1]).ShouldBe((2,
             $"To try the module before you deploy it, run: analytics records SCHEDULE-CAR-PRICE --station {LiveNodeFixture.Plain} | analytics modules try electricity_price --records -"));

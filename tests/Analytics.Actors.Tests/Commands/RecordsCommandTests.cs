@@ -54,7 +54,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         run.Lines[5].ShouldBe($$$"""{"topic":"{{{topic}}}","partition":0,"offset":3,"timestamp":{{{StartMs + 9}}},"key":"键","headers":["tenant","北","tenant",{"raw":"/w=="},"none",null],"value":{"stationId":"S2","power":7}}""");
         var file = Write("records.jsonl", run.Output);
 
-        // Into Kafka again, they are the same but for line breaks between members.
+        // After a round trip through Kafka, the records are identical except for line breaks between fields.
         var other = fixture.NewTopic(2);
         (await RunAsync("send", Write("other.jsonl", run.Output.Replace(topic, other, StringComparison.Ordinal)))).Code.ShouldBe(0);
         (await RunAsync("records", other)).Output.Replace(other, topic, StringComparison.Ordinal).ShouldBe(run.Output);

@@ -87,7 +87,7 @@ public class ScreenTests
         HelpText.AsTyped("it is down: analytics cluster status", name).ShouldBe($"it is down: {typed}");
         HelpText.AsTyped("/var/lib/analytics node.json, group analytics: nothing", name).ShouldBe("/var/lib/analytics node.json, group analytics: nothing");
 
-        // So does whatever a verb shows of a node's answer.
+        // The same applies to text from a node's response.
         var look = new ApiView(new CliContext(TimeProvider.System, false) { Program = name }, new Command("sources"));
         look.Fit("METERS  STOPPED: trimmed. Say where to go on: analytics cluster status").ShouldBe($"METERS  STOPPED: trimmed. Say where to go on: {typed}");
     }

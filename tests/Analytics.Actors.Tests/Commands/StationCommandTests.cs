@@ -26,7 +26,7 @@ public sealed class StationCommandTests : IDisposable
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(topicOptions: "\"start\": \"earliest\""));
         using var broker = LiveNode.StartBroker(pipeline);
-        // No station stays in memory when it has nothing to do.
+        // The limit passivates idle stations.
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Limits = new LimitOptions { Entities = 1 } };
         await using var node = new LiveNode(options, pipeline, TestModuleThatSaysValue());
         await node.StartAsync();
@@ -68,7 +68,7 @@ public sealed class StationCommandTests : IDisposable
         (await node.ReadAsync("/api/v1/stations"))["station_count"]!.GetValue<int>().ShouldBe(2);
     }
 
-    /// <summary>Earlier releases took what pads an id for a part of it.</summary>
+    /// <summary>Earlier releases treated padding as part of a station id.</summary>
     [Fact]
     [Trait("Tier", "Full")]
     public async Task A_station_that_was_stored_with_blanks_behind_its_id_can_be_forgotten()

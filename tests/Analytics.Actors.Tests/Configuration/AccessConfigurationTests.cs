@@ -102,7 +102,7 @@ public class AccessConfigurationTests
             options.Describe().ShouldContain(line);
         foreach (var printed in (string[])[options.Describe(), options.ToString()]) printed.ShouldNotContain("hunter2");
 
-        // All of it may come from outside, the key from a file or as one line.
+        // All options can come from the environment. The key can be a file or a single line.
         using var rsa = System.Security.Cryptography.RSA.Create(2048);
         var pem = rsa.ExportSubjectPublicKeyInfoPem();
         File.WriteAllText(folder.In("key.pem"), pem);

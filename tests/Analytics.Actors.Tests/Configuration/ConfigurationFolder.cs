@@ -18,12 +18,12 @@ internal sealed class ConfigurationFolder : IDisposable
         File.WriteAllText(Node, text);
     }
 
-    /// <summary>Path of the node's configuration file.</summary>
+    /// <summary>The path of the node's configuration file.</summary>
     public string Node { get; }
 
     public string In(string name) => Path.Combine(folder.FullName, name);
 
-    /// <summary>Reads the options, with environment variables as name=value and arguments of --set.</summary>
+    /// <summary>Reads the options. Environment variables are given as name=value, and settings as arguments of --set.</summary>
     public NodeOptionsResult Read(string[]? environment = null, string[]? settings = null) =>
         NodeConfiguration.Read(Node, Environment(environment ?? []), settings ?? []);
 

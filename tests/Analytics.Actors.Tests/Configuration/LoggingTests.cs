@@ -121,7 +121,7 @@ public class LoggingTests
 
         var files = new DirectoryInfo(folder.In("logs")).GetFiles("*.log");
         files.Length.ShouldBe(5);
-        // The line that crosses the limit is still written whole.
+        // The line that crosses the limit is still written completely.
         files.ShouldAllBe(file => file.Length < 10_000 + 500);
         var lines = files.SelectMany(file => File.ReadAllLines(file.FullName))
             .Select(line => JsonDocument.Parse(line).RootElement.GetProperty("message").GetString()!).ToList();

@@ -167,7 +167,7 @@ public class NodeConfigurationTests
         folder.Valid([$"LOG_LEVEL={text}"]).Log.Level.ShouldBe(level);
     }
 
-    // Each: what the file holds beside the least, and the path, value and part of the rule that the message must name.
+    // Each case has the option that is added to the minimal file, and the path, value and rule text that the message must contain.
     [Theory]
     [InlineData("\"shrads\": 4", "shrads", "4", "unknown key. Did you mean \"shards\"?")]
     [InlineData("\"shards\": 0", "shards", "0", "must be an integer from 1 to 4096")]
@@ -267,7 +267,7 @@ public class NodeConfigurationTests
                     File.WriteAllText(folder.Node, text.Remove(value.Index, value.Length).Insert(value.Index, wrong));
                     var reading = folder.Read();
                     (reading.Options is null).ShouldBe(reading.Problems.Count > 0, $"{name}: {value.Value} := {wrong}");
-                    // An empty list of what is allowed allows nothing.
+                    // An empty list is valid where a list is expected.
                     if (wrong is "null" or "{}" || (wrong == "[]" && !value.Value.StartsWith('[')))
                         reading.Problems.ShouldNotBeEmpty($"{name}: {value.Value} := {wrong}");
                 }

@@ -203,7 +203,7 @@ public class BatchTests
         ReceiveManifest(node, 0, "S1", "S2");
         node.Run();
         node.Uploads("m").ShouldBeEmpty();
-        // S3 is not of this batch: its answer does not complete it.
+        // S3 is not in this batch, so its outcome does not complete the batch.
         ReceiveAnswers(node, 1, Answer("S2", 0));
         node.Run();
         Stations(node.Upload("m")).ShouldBe(["S1", "S2"]);
@@ -227,7 +227,7 @@ public class BatchTests
     [Fact]
     public void Repeated_manifests_and_answers_change_nothing()
     {
-        // Batches and stations of several shards, which tell each other.
+        // The batches and stations are on several shards, which exchange messages.
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 3 }).Hold("m");
         string[] stations = [.. Enumerable.Range(0, 9).Select(number => $"S{number}")];
         node.Produce(Meters, Values(1, stations));
@@ -285,7 +285,7 @@ public class BatchTests
             if (station is "S400" or "S998") node.Restart();
         }
 
-        // 0.5 MB of results came in 1,000 checkpoints. Writing all of them anew whenever they have doubled costs as much twice.
+        // 0.5 MB of results arrived in 1,000 checkpoints. Rewriting all results whenever their size doubles adds twice that amount.
         var written = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities).Where(entity => entity.Kind == EntityKind.Batch).ToList();
         written.Sum(entity => entity.State?.Length ?? 0).ShouldBeLessThan(2_500_000);
         node.Complete("m", stations[^1], Result(result));
@@ -352,7 +352,7 @@ public class BatchTests
         ((string)node.DeadLetters[0]["detail"]!).ShouldContain("another store");
     }
 
-    // A length of 2^31 - 1: the library adds it to where it stands, gets a negative end, and reads on beyond its buffer.
+    // The length is 2^31 - 1. The protobuf library adds it to its position, overflows to a negative end, and reads past its buffer.
     [Theory]
     [InlineData(MessageChannel.Events)]
     [InlineData(MessageChannel.Batches)]
@@ -368,7 +368,7 @@ public class BatchTests
     [Fact]
     public void An_output_that_was_sent_twice_opens_one_batch()
     {
-        // One whose stations stand elsewhere than in uploads has to be read back.
+        // An output topic with a custom station field must be consumed from Kafka.
         var node = new CoreNode(Build(
             """ "METERS": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-FIRST": { "station": "station_id" } """,
             """ "first": { "topics": ["METERS"] }, "second": { "topics": [], "dependsOn": ["first"] } """));

@@ -17,7 +17,7 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.Pipeline;
 
-// Not "Core": inside Analytics.Actors.Tests that name would hide Analytics.Actors.Core.
+// The namespace is not called "Core", because inside Analytics.Actors.Tests that name would hide Analytics.Actors.Core.
 using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.CoreRules;
@@ -29,19 +29,19 @@ internal sealed record CoreNodeOptions
     public string Group { get; init; } = CoreNode.Group;
     public long StartMs { get; init; } = CoreNode.StartMs;
 
-    /// <summary>Logs of before the store was opened: where they end. What they held is not there any more.</summary>
+    /// <summary>The end offsets of logs that existed before the store was opened. Their records have been trimmed.</summary>
     public IReadOnlyDictionary<TopicPartition, long> LogEnds { get; init; } = new Dictionary<TopicPartition, long>();
 
-    /// <summary>Opens the store for each process anew, as a restart does; null: one in memory.</summary>
+    /// <summary>Reopens the store for each process, as a restart does. Null selects an in-memory store.</summary>
     public Func<ICheckpointStore>? OpenStore { get; init; }
 
-    /// <summary>0: every change is committed by the next step.</summary>
+    /// <summary>The checkpoint interval. With 0, the next step commits every change.</summary>
     public long CheckpointIntervalMs { get; init; }
 
-    /// <summary>Null: work is done in the order in which it came up. Else which of the things that may happen next happens is drawn.</summary>
+    /// <summary>The seed for choosing the next step at random. If it is null, steps run in FIFO order.</summary>
     public int? Seed { get; init; }
 
-    /// <summary>After these steps the process is gone, and a new one starts.</summary>
+    /// <summary>The steps after which the process crashes and a new one starts.</summary>
     public IReadOnlySet<int> CrashAtSteps { get; init; } = new HashSet<int>();
 
     /// <summary>The maximum number of records of a partition that are read together.</summary>
@@ -69,18 +69,18 @@ internal sealed class CoreNode
     // A record may be nested 64 levels deep, and the input adds a few levels around it.
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 128 };
 
-    // Besides topics: what shards have told each other, by lane.
+    // The topic logs, and one log per channel with the entries that shards have sent to each other.
     private readonly Dictionary<TopicPartition, List<LogEntry>> logs = [];
     private readonly HashSet<(int From, long Sequence)> told = [];
 
-    /// <summary>What shards have sent each other.</summary>
+    /// <summary>The messages that shards have sent to each other.</summary>
     public List<ShardMessage> Messages { get; } = [];
 
     /// <summary>Returns all messages that other shards sent to a shard on channels of the given kind.</summary>
     public IEnumerable<LogEntry> SentTo(string kind, int shard) =>
         logs.Where(log => log.Key.Partition == shard && log.Key.Topic.StartsWith(kind, StringComparison.Ordinal)).SelectMany(log => log.Value);
 
-    /// <summary>What they send does not arrive.</summary>
+    /// <summary>True to drop all messages between shards.</summary>
     public bool LosesMessages { get; set; }
 
     /// <summary>Reports the checkpointed positions of shards to the node.</summary>
@@ -133,17 +133,17 @@ internal sealed class CoreNode
     public long NowMs { get; private set; }
     public int Steps { get; private set; }
 
-    /// <summary>What shards told, of all processes.</summary>
+    /// <summary>The shard events of all processes.</summary>
     public List<ShardEvent> Events { get; } = [];
 
     public List<SeenCall> Calls { get; } = [];
     public List<string> Warnings { get; } = [];
     public List<StationCommandEnded> CommandsEnded { get; } = [];
 
-    /// <summary>Calls that wait for <see cref="Complete"/>, in the order of their beginning.</summary>
+    /// <summary>The calls that wait for <see cref="Complete"/>, in the order in which they started.</summary>
     public IReadOnlyList<SeenCall> WaitingCalls => process!.Waiting;
 
-    /// <summary>Every checkpoint as it was given to the store.</summary>
+    /// <summary>Every checkpoint that was passed to the store.</summary>
     public List<ShardCheckpoint> Checkpoints { get; } = [];
 
     public NodeCore Core => process!.Core;
@@ -151,7 +151,7 @@ internal sealed class CoreNode
     public ICheckpointStore Store => store;
     public ShardSettings Settings => process!.Settings;
 
-    /// <summary>What a module answers; null: its call waits for <see cref="Complete"/>. One that is not named answers {"ok":true}.</summary>
+    /// <summary>Sets the outcome of a module's calls. With null, the call waits for <see cref="Complete"/>. Other modules return {"ok":true}.</summary>
     public CoreNode Module(string name, Func<SeenCall, CallOutcome?> answer)
     {
         modules[name] = answer;
@@ -166,7 +166,7 @@ internal sealed class CoreNode
     public static CallOutcome Nothing { get; } = new(CallOutcomeKind.Nothing, default, "");
     public static CallOutcome TimedOut { get; } = new(CallOutcomeKind.Timeout, default, "no answer in time");
 
-    /// <summary>Writes a source record and runs all that follows from it now. Gives its offset.</summary>
+    /// <summary>Writes a source record, runs the resulting steps, and returns the record's offset.</summary>
     public long Produce(string topic, string value, int partition = 0, long? timestampMs = null, string? traceParent = null)
     {
         var offset = Write(topic, value, partition, timestampMs, traceParent);
@@ -174,7 +174,7 @@ internal sealed class CoreNode
         return offset;
     }
 
-    /// <summary>Writes a source record without running anything.</summary>
+    /// <summary>Writes a source record and runs no steps.</summary>
     public long Write(string topic, string value, int partition = 0, long? timestampMs = null, string? traceParent = null) =>
         Append(new TopicPartition(topic, partition), null, Encoding.UTF8.GetBytes(value), null, timestampMs ?? NowMs, traceParent);
 
@@ -186,7 +186,7 @@ internal sealed class CoreNode
         process?.Appended(log);
     }
 
-    /// <summary>Writes bytes to any log, as a foreign or repeated sender would.</summary>
+    /// <summary>Appends bytes to any log, as an external producer or a retrying producer would.</summary>
     public long Append(TopicPartition partition, byte[]? key, byte[] value, string? origin, long timestampMs, string? traceParent = null)
     {
         var log = LogOf(partition);
@@ -207,7 +207,7 @@ internal sealed class CoreNode
         Run();
     }
 
-    /// <summary>The code of a call past its time returns.</summary>
+    /// <summary>Signals that the code of a timed-out call has returned.</summary>
     public void Release(CallId call)
     {
         process!.Tell(new CallReleased(call));
@@ -220,13 +220,13 @@ internal sealed class CoreNode
         Run();
     }
 
-    /// <summary>Does all that can be done without time passing.</summary>
+    /// <summary>Runs all steps that are possible without advancing the clock.</summary>
     public void Run()
     {
         while (process is not null && Step()) { }
     }
 
-    /// <summary>Does one thing; false where there is nothing to do.</summary>
+    /// <summary>Runs one step. Returns false if there is none.</summary>
     public bool Step()
     {
         if (process is null || !process.Step()) return false;
@@ -251,10 +251,10 @@ internal sealed class CoreNode
         NowMs = until;
     }
 
-    /// <summary>The process is gone: whatever it held in memory and had not done yet is lost.</summary>
+    /// <summary>Discards the process with its in-memory state and its unfinished work.</summary>
     public void Crash() => process = null;
 
-    /// <summary>A new process takes over from the store and the logs, perhaps with another pipeline.</summary>
+    /// <summary>Starts a new process from the store and the logs, optionally with another pipeline.</summary>
     public void Start(PipelineConfiguration? changed = null)
     {
         pipeline = changed ?? pipeline;
@@ -271,9 +271,9 @@ internal sealed class CoreNode
     }
 
     /// <summary>
-    /// Changes the number of shards as the verb <c>store reshard</c> does. The process may have ended anywhere; the line is where the logs end.
+    /// Changes the number of shards as <c>store reshard</c> does. The process may have stopped at any point. The shards first read to the log ends.
     /// </summary>
-    /// <returns>What the shards had to do first: nothing was changed.</returns>
+    /// <returns>The unmet preconditions. If there are any, nothing was changed.</returns>
     public IReadOnlyList<string> Reshard(int shards)
     {
         Restart();
@@ -287,7 +287,7 @@ internal sealed class CoreNode
         return missing;
     }
 
-    /// <summary>The same at once, whatever the shards have still to do.</summary>
+    /// <summary>Attempts to reshard the store immediately, without aligning the shards first.</summary>
     public IReadOnlyList<string> Rewrite(int shards)
     {
         if (options.OpenStore is { } open)
@@ -301,7 +301,7 @@ internal sealed class CoreNode
         return missing;
     }
 
-    /// <summary>Uploads and single results as a reader sees them who drops repeats by their origin.</summary>
+    /// <summary>Returns the uploads and single results of a module, deduplicated by origin.</summary>
     public IReadOnlyList<JsonObject> Uploads(string module)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -323,11 +323,11 @@ internal sealed class CoreNode
 
     public IEnumerable<string> DeadLetterReasons => DeadLetters.Select(letter => (string)letter["reason"]!);
 
-    /// <summary>What the store holds now; takes the shards away from the process, so it is the last thing to ask.</summary>
+    /// <summary>Returns the stored state of all shards. This fences the running process, so call it last.</summary>
     public IReadOnlyList<RecoveredShard> TakeOverAll() => Enumerable.Range(0, options.Shards)
         .Select(shard => store.TakeOverWholeAsync(new ShardId(shard), "test", default).AsTask().GetAwaiter().GetResult()).ToList();
 
-    /// <summary>Ends the process and its connection to the store.</summary>
+    /// <summary>Stops the process and closes the store.</summary>
     public void Close()
     {
         Crash();
@@ -355,12 +355,12 @@ internal sealed class CoreNode
     /// <summary>A record in a simulated topic log.</summary>
     internal sealed record LogEntry(byte[]? Key, byte[] Value, string? Origin, long TimestampMs)
     {
-        /// <summary>In the place of a record that nobody reads again.</summary>
+        /// <summary>A placeholder for a trimmed record.</summary>
         public static readonly LogEntry Gone = new(null, [], null, 0);
 
         public IReadOnlyList<KeyValuePair<string, string>> Headers { get; init; } = [];
 
-        /// <summary>It has no value at all, which is another thing than one without bytes.</summary>
+        /// <summary>True for a tombstone, which differs from a value of zero bytes.</summary>
         public bool IsEmpty { get; init; }
 
         public string? TraceParent { get; init; }
@@ -503,7 +503,7 @@ internal sealed class CoreNode
                 for (; records.Count < node.options.RunLengthMax && next < node.LogOf(partition).Count; next++)
                 {
                     var entry = node.LogOf(partition)[(int)next];
-                    // Its bytes are there while the run is, and then others.
+                    // The bytes are valid only until the run is released.
                     var chunk = RecordChunk.Rent(entry.Value.Length, 1);
                     var value = chunk.Add(entry.Value);
                     records.Add(new LogRecord(

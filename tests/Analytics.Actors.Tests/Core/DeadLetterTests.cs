@@ -17,7 +17,7 @@ namespace Analytics.Actors.Tests.CoreRules;
 /// <summary>Tests dead letters as store rows, and their replay through the normal path: once, in order and with a new identity.</summary>
 public class DeadLetterTests
 {
-    // The same topic, before and after somebody has seen that its values may be texts.
+    // The same topic, before and after its declaration was changed to accept strings.
     private static readonly string Numbers = Topic("number"), Anything = Topic("any");
 
     [Fact]
@@ -100,7 +100,7 @@ public class DeadLetterTests
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters, """{"rows":[{"stationId":"S1","value":1},{"stationId":"S2","value":2}]}""");
-        // The router's position is committed: it would read the record again under the other envelope.
+        // Wait until the position is committed. Otherwise the node would read the record again with the new envelope.
         node.Advance(10_000);
         node.Restart(PipelineFiles.Valid(Numbers.Replace("\"list\"", "\"rows\"")));
         Order(node);
@@ -185,7 +185,7 @@ public class DeadLetterTests
             var node = Execute(crash);
             node.Steps.ShouldBe(before);
             Order(node);
-            // Somebody who saw no answer orders again, twice.
+            // An operator who got no response repeats the command twice.
             Order(node);
             Order(node);
             Values(node, "S1").ShouldBe("""["a1","a2","a3","a4"]""", $"crash at step {crash}");
@@ -204,7 +204,7 @@ public class DeadLetterTests
         var letters = Rows(node).Select(row => row.Letter).ToList();
         var order = new DeadLettersRequested(new ShardId(0), node.Shard.Epoch, letters, DeadLetterState.Replayed, "anna");
         node.Restart(PipelineFiles.Valid(Anything));
-        // What it was read from may be older than what the owner before has closed.
+        // The command may be based on rows that the previous owner has closed since.
         node.Send(order);
         node.Logs(Group + ".replays").ShouldBeEmpty();
 
@@ -289,7 +289,7 @@ public class DeadLetterTests
         node.Produce(Meters, "{");
         Rows(node).ShouldHaveSingleItem().Id.Number.ShouldBe(7, "a number is never given twice");
 
-        // At rest again: a shard without letters writes nothing.
+        // A shard without dead letters becomes idle and writes no checkpoints.
         node.Advance(4 * Day);
         var checkpoints = node.Checkpoints.Count;
         node.Advance(Day);
@@ -331,7 +331,7 @@ public class DeadLetterTests
             node.Store.ReadDeadLettersAsync(new ShardId(shard), filter ?? DeadLetterFilter.All, 0, 1_000, default).AsTask().GetAwaiter().GetResult()),
     ];
 
-    /// <summary>Orders all open letters, or one number of them, as the host does: under the epoch that runs, with what is stored now.</summary>
+    /// <summary>Requests the replay or discarding of all open dead letters, or of one number. Like the host, it uses the current epoch and rows.</summary>
     private static void Order(CoreNode node, long? number = null, DeadLetterState state = DeadLetterState.Replayed)
     {
         foreach (var letters in Rows(node, new DeadLetterFilter(State: DeadLetterState.Open)).Where(row => number is null || row.Id.Number == number)
@@ -342,7 +342,7 @@ public class DeadLetterTests
         }
     }
 
-    /// <summary>What the store holds of the station, as a list.</summary>
+    /// <summary>Returns the station's stored values as a JSON list.</summary>
     private static string Values(CoreNode node, string station)
     {
         var shard = new ShardId(Murmur2.Partition(station, node.Settings.ShardCount));

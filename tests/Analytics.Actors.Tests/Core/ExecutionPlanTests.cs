@@ -13,7 +13,7 @@ namespace Analytics.Actors.Tests.CoreRules;
 /// </summary>
 public class ExecutionPlanTests
 {
-    // All three read the record's own topic, so that each of them is concerned by it.
+    // All three modules read the record's topic, so the record triggers each of them.
     private const string Chain = """
         "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"], "dependsOn": ["a"] }, "c": { "topics": ["METERS"], "dependsOn": ["b"] }
         """;
@@ -197,7 +197,7 @@ public class ExecutionPlanTests
         node.Shard.Calls.PendingCount.ShouldBe(0);
     }
 
-    // Each gives the sum of the value and of what it got from the module before it.
+    // Each module returns the record's value plus the output of the previous module.
     private static CoreNode Adding(CoreNode node)
     {
         static int Of(JsonNode? number) => (int?)number ?? 0;

@@ -51,8 +51,8 @@ public class HomeBatchTests
     }
 
     /// <summary>
-    /// Version 0.1 announced records of one station to another shard. Where it ended between a record's parts and its manifest, nobody
-    /// announces the batch any more, and its answer is all that tells of it.
+    /// Version 0.1 announced single-station records to another shard. If it stopped between a record's station events and its manifest, the batch is never
+    /// announced, and only the outcome refers to it.
     /// </summary>
     [Fact]
     public void An_answer_whose_batch_nobody_announces_goes_out_all_the_same()

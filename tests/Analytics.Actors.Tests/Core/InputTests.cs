@@ -33,7 +33,7 @@ public class InputTests
     [Fact]
     public void The_tariff_of_an_input_stays_that_of_its_trigger_after_a_crash()
     {
-        // It is 10:13:20 by the stations' clock.
+        // The local time of the stations is 10:13:20.
         var node = new CoreNode(LiveNode.Pipeline("""{ "m": { "topics": ["SCHEDULE-CAR-PRICE"], "retries": 3 } }""", ["SCHEDULE-CAR-PRICE"])).Hold("m");
         node.Produce("SCHEDULE-CAR-PRICE", """
             {"fee": [
@@ -44,7 +44,7 @@ public class InputTests
         before.ShouldContain("0.6");
         node.Restart();
         node.Calls[^1].Input["car_price"]!.ToJsonString().ShouldBe(before);
-        // The other one counts meanwhile.
+        // The second tariff takes effect while the node is down.
         node.Crash();
         node.Advance(60_000);
         node.Start();
@@ -71,7 +71,7 @@ public class InputTests
         node.Advance(60_000);
         node.Produce("METERS", """[{"stationId": "S1", "value": 1}]""");
         node.Restart();
-        // S1 is loaded first, with the later one.
+        // S1 is loaded first, and its call has the later tariff.
         node.Calls.Skip(2).Select(call => (call.Station, (int)call.Input["price"]!)).ShouldBe([("S1", 2), ("S2", 1)], ignoreOrder: true);
     }
 
@@ -109,7 +109,7 @@ public class InputTests
         // It is 10:13:20.
         node.Produce("PRICES", """{"startTime":"2025-11-13 10:14:00","fee1":6}""");
         node.Advance(60_000);
-        // Both shards stand behind the record, and only the second one's call is looked at.
+        // Both shards have applied the record. The test checks only the call of the second shard.
         string[] stations = [.. Enumerable.Range(0, 2).Select(shard => Enumerable.Range(0, 99).Select(number => $"S{number}")
             .First(station => Murmur2.Partition(station, 2) == shard))];
         node.Produce(Meters, Values(1, stations));

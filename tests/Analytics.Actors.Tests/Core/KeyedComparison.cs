@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.CoreRules;
 /// <summary>Compares two nodes that received the same records, one node with keys and the other without.</summary>
 internal static class KeyedComparison
 {
-    /// <summary>All that the shards' next owners find.</summary>
+    /// <summary>Describes the state that the next owners of the shards would recover.</summary>
     public static string State(CoreNode node) => string.Join('\n', node.TakeOverAll().SelectMany(shard => (IEnumerable<string>)
     [
         Convert.ToHexString(shard.ShardState),
@@ -17,7 +17,7 @@ internal static class KeyedComparison
         .. shard.DedupOffsets.Select(mark => mark.ToString()).Order(StringComparer.Ordinal),
     ]));
 
-    /// <summary>The key for the twin without: a value that names no station needs it, and goes the general way.</summary>
+    /// <summary>Returns the key for the node without keys. A value that names no station still needs a key, and takes the general path anyway.</summary>
     public static byte[]? KeyFor(TopicConfiguration topic, byte[] value, string key)
     {
         var split = new SplitRecord();
@@ -25,7 +25,7 @@ internal static class KeyedComparison
         return split.Rejected.Count > 0 ? Encoding.UTF8.GetBytes(key) : null;
     }
 
-    /// <summary>What happened. Only of a key can be told that it is wrong.</summary>
+    /// <summary>Returns the shard events except misplaced records, because only a record with a key can be reported as wrongly keyed.</summary>
     public static IEnumerable<string> Events(CoreNode node) =>
         node.Events.Where(happened => happened is not RecordMisplaced).Select(happened => happened.ToString()!);
 }

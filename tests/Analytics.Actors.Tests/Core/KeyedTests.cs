@@ -55,7 +55,7 @@ public class KeyedTests
         node.Core.Find(new ShardId(2))!.DedupOffsets.Find(new TopicPartition("core.station-events", 2), new SourcePartition("METERS", 0, 0))!.AppliedCount.ShouldBe(2);
         node.Log("parts/METERS/0", 2).Count.ShouldBe(2);
 
-        // All comes once more, as after acknowledgements that were lost.
+        // Every message arrives again, as it would after lost acknowledgements.
         foreach (var message in node.Messages.ToList()) node.Redeliver(message);
         node.Events.OfType<EventApplied>().Count().ShouldBe(4);
     }
@@ -155,7 +155,7 @@ public class KeyedTests
         effects.OfType<ReportReaders>().Single().Reports.Cast<ReaderStarted>().Select(read => read.Opening.Partition)
             .ShouldBe([new TopicPartition("METERS", 0)]);
         effects.Clear();
-        // Its stations have to be loaded first; then the call begins.
+        // The call starts after the station is loaded.
         core.Handle(sources.Read(Record(0, SmallPipelines.Values(1, StationOf(0)))), 0, effects);
         core.Settle(0, effects);
         foreach (var load in effects.OfType<LoadStations>().ToList()) core.Handle(new StationsLoaded(load, []), 0, effects);
@@ -266,7 +266,7 @@ public class KeyedTests
     private static PipelineConfiguration Pipeline(string batch, bool isKeyed) =>
         PipelineFiles.Valid(SmallPipelines.OneModule(batch, isKeyed ? "\"keyed\": \"station\"" : "\"keyed\": false"));
 
-    // Most records lie right; every third names stations of several shards, every seventh item none.
+    // Most records are in the right partition. Every third names stations of several shards, and every seventh has an item without a station.
     private static void Feed(CoreNode node, int records)
     {
         for (var number = 0; number < records; number++)
@@ -289,7 +289,7 @@ public class KeyedTests
 
     private static string StationOf(int shard) => Stations.First(station => Murmur2.Partition(station, Shards) == shard);
 
-    // All that a user sees: uploads, letters, windows, and the witness of what was applied.
+    // Describes everything that a user can see: uploads, dead letters, windows, and the checksums of the applied events.
     private static string Outcome(CoreNode node)
     {
         var uploads = node.Uploads("m").Select(upload =>

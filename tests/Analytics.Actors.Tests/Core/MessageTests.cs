@@ -97,7 +97,7 @@ public sealed class MessageTests
     [Fact]
     public void Where_another_shard_takes_nothing_the_source_of_it_waits_and_the_others_go_on()
     {
-        // Batches of several stations live at some other shard, whose messages get lost here.
+        // A batch of several stations may belong to the other shard, and all messages are dropped here.
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"),
             new CoreNodeOptions { Shards = 2, Adjust = settings => settings with { OutboxBytesMax = 4_000 } });
         node.LosesMessages = true;

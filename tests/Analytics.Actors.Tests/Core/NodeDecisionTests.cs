@@ -147,7 +147,7 @@ public class NodeDecisionTests
         loadsAtOnce = false;
         Read(Zero, 0);
         var load = Take<LoadStations>().Single();
-        // Another owner, who applies the record first.
+        // Another owner takes the shard over and would apply the record first.
         TakeOver(Zero);
         Load(load).ShouldBe(new LoadFenced(load));
         Handle(new LoadFenced(load));
@@ -182,7 +182,7 @@ public class NodeDecisionTests
         Handle(new ShardsAssigned([Zero]));
         Handle(new ShardTakenOver(TakeOver(Zero)));
         TakeReports<ReaderStarted>().First().From.ShouldBe(3);
-        // An echo from before the seek changes nothing.
+        // A stale record from before the seek changes nothing.
         Read(Zero, 1);
         core.Find(Zero)!.DuplicateEvents.ShouldBe(0);
         core.Find(Zero)!.IsDirty.ShouldBeTrue("its calls wait for the checkpoint that counts their attempts");
@@ -234,7 +234,7 @@ public class NodeDecisionTests
         Read(Zero, 0);
         Answer("""{"x":1}""");
         var commit = Commit(Now + 10);
-        // It did take place, but the node does not know.
+        // The commit succeeded, but the node does not know that.
         Store(commit.Checkpoints).ShouldBe([CheckpointOutcome.Committed]);
         effects.Clear();
         Handle(new CommitUnknown("connection lost"), Now + 20);
@@ -353,7 +353,7 @@ public class NodeDecisionTests
         Handle(new ShardsRevoked([Zero]));
         Answer("{}", Now + 100);
         Take<BeginCall>().ShouldBeEmpty();
-        // The next owner makes the call that was not begun; nothing is waited for.
+        // The next owner makes the call that has not started, so the release does not wait.
         Finish(Now + 100);
         Take<ReleaseShard>().ShouldBe([new ReleaseShard(Zero, true)]);
         StationState.Parser.ParseFrom(
@@ -366,7 +366,7 @@ public class NodeDecisionTests
         Run(Zero);
         Read(Zero, 0);
         Handle(new ShardsRevoked([Zero]));
-        // What changed is still committed at the interval.
+        // Changes are still committed at the interval.
         Handle(new TimePassed(), Now + 1_000);
         Finish(Now + 1_000);
         core.NextDueMs.ShouldBe(Now + 5_000);
@@ -434,7 +434,7 @@ public class NodeDecisionTests
     public void So_they_do_after_one_that_let_outputs_go_to_many_partitions()
     {
         Run(Zero);
-        // Half of them are the other shard's, and so are half of the 32 partitions.
+        // Half of the stations belong to the other shard, and so do half of the 32 partitions.
         var stations = Enumerable.Range(0, 300).Select(number => $"S{number}").ToArray();
         Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(Values(1, stations)))));
         foreach (var begun in Take<BeginCall>()) Handle(new CallReturned(begun.Call.Id, CoreNode.Result("{}"), true));
@@ -518,7 +518,7 @@ public class NodeDecisionTests
     {
         core.Handle(message, nowMs, effects);
         core.Settle(nowMs, effects);
-        // What shards want to read they get at once, unless the test is about that.
+        // Loads complete immediately unless the test controls them.
         while (loadsAtOnce && Take<ShardLoad>() is { } loads && loads.Any())
         {
             foreach (var load in loads) core.Handle(Load(load), nowMs, effects);
@@ -548,7 +548,7 @@ public class NodeDecisionTests
     {
         Handle(new ShardsAssigned([shard]));
         Handle(new ShardTakenOver(TakeOver(shard)));
-        // The first change is committed at once. From here on commits are spaced.
+        // The first change is committed immediately. Later commits follow the interval.
         var partition = new TopicPartition(Meters, shard.Value);
         Handle(sources.Read(new LogRecord(partition, 0, Now, "[]"u8.ToArray())));
         Handle(new TimePassed(), Now);
@@ -564,14 +564,14 @@ public class NodeDecisionTests
         Handle(sources.Read(new LogRecord(partition, offset + 1, Now, value)), nowMs);
     }
 
-    // The running call of shard 0.
+    // Completes the running call of shard 0.
     private void Answer(string json, long nowMs = Now)
     {
         var call = effects.OfType<BeginCall>().LastOrDefault()?.Call.Id ?? new CallId(Zero, new Epoch(1), 1, 1);
         Handle(new CallReturned(call, CoreNode.Result(json), true), nowMs);
     }
 
-    // When the commit has ended, and the next result waits for one.
+    // Commits, leaves another result waiting for the next commit, and returns the time at which the commit ended.
     private long CommitAndAnswerAgain(long tookMs)
     {
         var endMs = Now + 10 + tookMs;
@@ -589,7 +589,7 @@ public class NodeDecisionTests
 
     private void CommitAll(long nowMs = Now + 1_000) => Handle(new CommitFinished(Store(Commit(nowMs).Checkpoints)), nowMs);
 
-    // Commits and acknowledges whatever is under way until nothing is.
+    // Commits and acknowledges until nothing is in progress.
     private void Finish(long nowMs = Now)
     {
         while (effects.OfType<Commit>().Any() || effects.OfType<SendOutputs>().Any())

@@ -70,7 +70,7 @@ public class OrderTests
             }
 
             node.Advance(10_000);
-            // A call may be made again after a crash; what was answered is answered once.
+            // A call may be repeated after a crash, but each outcome is uploaded once.
             var delivered = node.Uploads("m").SelectMany(upload => upload["stations"]!.AsArray()).Count();
             delivered.ShouldBe(6, $"crash after step {crash}");
             node.Calls.Select(call => call.Input["car_order"]!.ToJsonString()).Distinct()

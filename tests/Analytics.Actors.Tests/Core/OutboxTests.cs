@@ -106,7 +106,7 @@ public class OutboxTests
             node.Step().ShouldBeTrue();
         }
 
-        // The process ends before it hears of its commit: the next one sends what the store holds.
+        // The process crashes before it learns of the commit. The next process sends the stored entry.
         node.Logs("MODULE-OUTPUT-M").ShouldBeEmpty();
         node.Restart();
         node.Logs("MODULE-OUTPUT-M").Count().ShouldBe(1);

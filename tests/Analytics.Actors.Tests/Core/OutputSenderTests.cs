@@ -127,7 +127,7 @@ public class OutputSenderTests
         Taken().ShouldBe(["FIRST[0] 1.7 Alone", "FIRST[0] 0.0 Alone"]);
     }
 
-    /// <summary>Found by the simulator: what waited in a producer that had ended was overtaken through the next.</summary>
+    /// <summary>An entry that waits in a closed producer must not be overtaken by a later entry in the next producer.</summary>
     [Fact]
     public void Nothing_goes_through_the_next_producer_while_an_entry_before_it_is_under_way_through_the_last()
     {

@@ -144,7 +144,7 @@ public class PassivationTests
         node.Shard.Stations.Count.ShouldBe(1);
     }
 
-    /// <summary>Whatever of it is removed when, its rows are gone before it is: it comes back from them.</summary>
+    /// <summary>A returning station is loaded from its rows, so they must be deleted before it leaves memory, whenever its data is removed.</summary>
     [Theory]
     [InlineData("")]
     [InlineData(""", "timed": { "topics": ["METERS"], "trigger": { "interval": "10min" }, "batch": "none" } """)]

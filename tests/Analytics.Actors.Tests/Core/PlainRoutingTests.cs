@@ -36,7 +36,7 @@ public class PlainRoutingTests
     public void A_record_is_sent_as_the_splitter_takes_it_apart() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
-        // One router for many records: what one leaves behind must not show in the next.
+        // One router handles many records, so that state left by one record would show in the next.
         var (router, routed, split) = (new RecordRouting(Settings), new RoutedRecord(), new SplitRecord());
         for (var offset = 0; offset < 40; offset++)
         {
@@ -47,7 +47,7 @@ public class PlainRoutingTests
             router.Route(new LogRecord(new TopicPartition(topic.Name, 5), offset, 1_000 + offset, value, Origin: origin), 2, routed);
             RecordSplitter.Split(topic, value, split);
             Sent(routed).ShouldBe(Expected(split, topic.Name == "BATCH"), $"{topic.Name} {Encoding.UTF8.GetString(value)}");
-            // The batch of one station lives beside it.
+            // A single-station batch belongs to the station's shard and needs no manifest.
             routed.Manifests.Any().ShouldBe(topic.Name == "BATCH" && split.Events.Count(part => BytesOf(split, part) <= ValueMax) > 1);
             foreach (var record in routed.Events.Records.Span)
             {

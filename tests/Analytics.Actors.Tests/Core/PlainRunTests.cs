@@ -37,7 +37,7 @@ public class PlainRunTests
         """,
         """ "m": { "topics": ["METERS", "STATES", "ORDERS"], "batch": "none" }, "n": { "topics": ["LAST", "FLAT", "METERS", "COLS", "FEES", "GUNS", "GRID"], "requires": ["LAST"], "batch": "none" } """);
 
-    // Another version of it: names that were asked for are not, and others are.
+    // Another version of the pipeline, which reads a different set of fields.
     private static readonly string Changed = Pipeline.Replace("\"window\": 3", "\"window\": 2", StringComparison.Ordinal)
         .Replace("\"time\": \"sendTime\", ", "", StringComparison.Ordinal)
         .Replace("\"inner.deep\"", "\"code\", \"n7\"", StringComparison.Ordinal)

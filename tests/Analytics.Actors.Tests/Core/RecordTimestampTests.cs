@@ -22,7 +22,7 @@ public class RecordTimestampTests
     private const long DayMs = 86_400_000, HourMs = 3_600_000;
     private const string Windows = """ "batch": { "kind": "window", "length": "10s", "lateness": "2s", "deadline": "20s", "retention": "15s" } """;
 
-    // No timestamp, and the ends of what a record can carry.
+    // Values that mean no timestamp, including the smallest possible value.
     private static readonly long[] NoTimes = [-1, -2, long.MinValue];
 
     private static readonly string[] OddTimes =
@@ -174,7 +174,7 @@ public class RecordTimestampTests
         UploadsGoOn(node);
     }
 
-    /// <summary>Whatever stands where a time may stand, in a record of any topic, with any timestamp: the node goes on.</summary>
+    /// <summary>The node must keep running for any value in any field that may hold a time, in any topic and with any record timestamp.</summary>
     [Fact]
     public void No_number_of_a_record_ends_the_core()
     {
@@ -223,7 +223,7 @@ public class RecordTimestampTests
         pipeline["topics"]!.AsObject().Where(topic => (string?)topic.Value!["scope"] != "global" && !topic.Key.StartsWith("MODULE-", StringComparison.Ordinal))
         .Select(topic => topic.Key);
 
-    // Stations that send once a second for half a minute are told of in time.
+    // Checks that stations that send once per second for half a minute get their uploads on time.
     private static void UploadsGoOn(CoreNode node)
     {
         var before = node.Uploads("m").Count;

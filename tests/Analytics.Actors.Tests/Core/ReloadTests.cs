@@ -64,7 +64,7 @@ public class ReloadTests
         Read(3, topic, rules: 3);
         Take<ReadConfiguration>().ShouldBeEmpty("it is ordered once");
 
-        // Another one than the awaited: it waits on.
+        // Version 2 is not the awaited version, so the shard keeps waiting.
         Handle(new ConfigurationChanged(Version(2)));
         Commit();
         TakeOver();
@@ -99,7 +99,7 @@ public class ReloadTests
     [Fact]
     public void An_owner_that_hands_its_care_on_is_released_all_the_same()
     {
-        // Nobody released it, and the new owner has not looked through its stations yet.
+        // The shard is lost without a release, and the new owner has not scanned its stations yet.
         Read(0, "METERS", rules: 1);
         Handle(new TimePassed(), Now + 5_000);
         Commit();
@@ -144,7 +144,7 @@ public class ReloadTests
         Handle(new ShardTakenOver(store.TakeOverAsync(Zero, "me", default).AsTask().GetAwaiter().GetResult()));
     }
 
-    // Another shard has taken the record apart, by this version.
+    // Delivers a station event that another shard has routed with this configuration version.
     private void Read(long offset, string topic, long rules)
     {
         var parts = new RecordParts { Topic = topic, Offset = offset, TimestampMs = Now, PreviousOffset = offset - 1, Rules = rules };
@@ -161,7 +161,7 @@ public class ReloadTests
 
     private ShardCheckpoint Commit()
     {
-        // One that is under way goes first; the last one is meant.
+        // Completes any commit in progress first, and returns the last checkpoint.
         ShardCheckpoint? last = null;
         while (Take<Commit>().SingleOrDefault() is { } commit)
         {

@@ -48,7 +48,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
                 uploads.Count.ShouldBe(Records, told);
                 uploads.Select(upload => (string)upload["batch_id"]!).Distinct().Count().ShouldBe(Records, told);
                 uploads.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, told);
-                // Who keeps the highest sequence of each origin has them all.
+                // A reader that deduplicates by the highest sequence per origin gets every upload.
                 WithoutRepeats(changed, module).Count.ShouldBe(Records, told);
             }
 
@@ -69,7 +69,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     {
         var node = new CoreNode(Pipeline, new CoreNodeOptions { Shards = 3 }).Hold("first");
         node.Produce(Meters, Values(1, Stations));
-        // One shard's checkpoint is of before.
+        // One shard has an older checkpoint.
         var behind = node.Core.Find(new ShardId(1))!;
         node.Crash();
         var epoch = await node.Store.TakeOverAsync(behind.Id, "test", default);
@@ -90,7 +90,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         var node = new CoreNode(Pipeline, new CoreNodeOptions { Shards = 3 }).Hold("first");
         node.Produce(Meters, Values(1, Stations));
         node.Produce(Meters, Values(2, Stations[0]));
-        // They run, and are interrupted; what has not begun does not.
+        // The barrier interrupts running calls and prevents new calls from starting.
         node.Send(new BarrierReached());
         node.Produce(Meters, Values(3, Stations[1]));
         node.Calls.Count(call => call.Module == "first").ShouldBe(Stations.Length);
@@ -127,10 +127,10 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         node.Log($"{Group}.replays").Count.ShouldBe(1);
         Letters(node).Single(letter => letter.Id == gone.Id).State.ShouldBe(DeadLetterState.Replayed);
 
-        // Shards that come back go on with their own numbers.
+        // Re-created shards continue their own dead letter numbering.
         node.Reshard(5).ShouldBeEmpty();
         Reject();
-        // Those of before, that of the replay, and the same again: a number that is given twice is refused by the store.
+        // The count covers the first round, the replay and the second round. The store would reject a reused number.
         Letters(node).Count.ShouldBe((2 * written.Count) + 1);
     }
 
@@ -176,7 +176,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
             .Module("first", call => Result($$"""{"first":{{call.Input["value"]!.ToJsonString()}}}"""));
         for (var number = 0; number < Records; number++)
         {
-            // All of them once, and some each time.
+            // The first record has all stations, and later records have a random subset.
             node.Write(Meters, Values(number, [.. number == 0 ? Stations : Stations.Where(_ => random.Next(3) == 0).DefaultIfEmpty("S0")]));
             if (number % 7 == 3) node.Write(Calendar, $$"""{"day":{{number}}}""");
             for (var steps = random.Next(60); steps > 0 && node.Step(); steps--) { }
@@ -204,7 +204,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         return read;
     }
 
-    // Count and hash of what was applied: of a global topic by each shard, of others by all together.
+    // Returns the count and hash of the applied events: from one shard for a global topic, and combined over all shards for other topics.
     private static List<string> Witnesses(CoreNode node) =>
     [
         .. node.Core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(mark => mark.Mark.AppliedCount > 0 && mark.Source.Topic != "MODULE-OUTPUT-FIRST")

@@ -40,7 +40,7 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
             var told = $"seed {seed}";
             var earlier = node.Settings.EarlierStores;
 
-            // What counts: all that the store remembers, and all that it wrote since.
+            // An upload is valid if the backup contains it or the store wrote it after the restore.
             var first = Valid(node, "first", earlier).ToList();
             first.Select(upload => (string)upload["batch_id"]!).Order(StringComparer.Ordinal)
                 .ShouldBe(Enumerable.Range(0, Records).Select(offset => $"METERS:0:{offset}").Order(StringComparer.Ordinal), told);
@@ -81,7 +81,7 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
 
     private static Func<ICheckpointStore> OnDisk(DatabaseFile file) => () => new SqliteCheckpointStore(file.Path);
 
-    /// <param name="connect">To the database; null: in memory, and nothing is restored.</param>
+    /// <param name="connect">Opens the database. If null, the store is in memory and nothing is restored.</param>
     private static CoreNode RunWithRestore(Func<ICheckpointStore>? connect, int seed, bool renewed)
     {
         var random = TestSeed.Random(seed);
@@ -130,7 +130,7 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
             .Select(entry => (JsonObject)JsonNode.Parse(entry.Value)!);
     }
 
-    /// <summary>What a reader outside has, who keeps the highest sequence of every run and drops what is not above it.</summary>
+    /// <summary>Returns the uploads that an external reader keeps if it skips records at or below the highest sequence of each origin.</summary>
     private static List<JsonObject> WithoutRepeats(CoreNode node, string module)
     {
         var highest = new Dictionary<(string, ShardId, int), long>();

@@ -116,7 +116,7 @@ public class RevisionTests
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"retention\": \"1min\" }"), new CoreNodeOptions { Shards = 3 }).Hold("m");
         for (var number = 0; number < 3; number++) node.Produce(Meters, Values(number, "S1", "S2", "S3"));
         node.Produce(Meters, Values(3, "S1"));
-        // A backlog, and then an outage: each is longer than deadline and retention.
+        // The backlog and the following outage each last longer than the deadline and the retention.
         node.Advance(90_000);
         node.Crash();
         node.Start();
@@ -208,7 +208,7 @@ public class RevisionTests
         node.Events.OfType<BatchEvicted>().ShouldHaveSingleItem().BatchId.ShouldBe("METERS:0:0");
         node.Complete("m", "B0", Result("{}"));
         node.DeadLetterReasons.ShouldBe(["late-answer"]);
-        // What waits for its revision goes out before its batch is let go.
+        // A pending revision is uploaded before its batch is evicted.
         node.Complete("m", "B1", Result("{}"));
         node.Produce(Meters, Values(3, "A3", "B3", "C3"));
         node.Complete("m", "A3", Result("{}"));
@@ -288,13 +288,13 @@ public class RevisionTests
     {
         var node = Late("S1");
         node.Restart(PipelineFiles.Valid(OneModule().Replace("\"m\"", "\"n\"")));
-        // The stations whose calls are gone answer that, late: no revision can go out for it.
+        // The stations report their removed calls late, and no revision can be uploaded for the removed module.
         node.Shard.Batches.Finished.ShouldBeEmpty();
         node.Advance(600_000);
         Rows(node).ShouldBeEmpty();
     }
 
-    // A batch of four whose deadline passed when these had answered.
+    // Creates a batch of four stations, of which only these have an outcome by the deadline.
     private static CoreNode Late(params string[] inTime)
     {
         var node = new CoreNode(OneModule("\"retries\": 9")).Hold("m");

@@ -5,12 +5,14 @@ internal static class SmallPipelines
 {
     public const string Meters = "METERS", Params = "PARAMS", Orders = "ORDERS", Calendar = "CALENDAR";
 
-    /// <summary>One list topic with one value per station, and one module "m" on it.</summary>
+    /// <summary>Returns a pipeline with one list topic that has one value per station, and one module "m" on that topic.</summary>
     public static string OneModule(string moduleOptions = "", string topicOptions = "") => Build(
         $$"""{{Quote(Meters)}}: { "envelope": "list", "fields": ["value"]{{Also(topicOptions)}} }""",
         $$""" "m": { "topics": ["METERS"]{{Also(moduleOptions)}} }""");
 
-    /// <summary>METERS and PARAMS (lists), ORDERS by the second, and the global CALENDAR, with the modules given.</summary>
+    /// <summary>
+    /// Returns a pipeline with the given modules, the list topics METERS and PARAMS, the per-second topic ORDERS, and the global topic CALENDAR.
+    /// </summary>
     public static string With(string modules) => Build(
         """
         "METERS": { "envelope": "list", "fields": ["value"] },
@@ -21,7 +23,7 @@ internal static class SmallPipelines
 
     public static string Build(string topics, string modules) => $$"""{ "topics": { {{topics}} }, "modules": { {{modules}} } }""";
 
-    /// <summary>A record of METERS: the same value for each of the stations.</summary>
+    /// <summary>Returns a METERS record with the same value for each station.</summary>
     public static string Values(int value, params string[] stations) =>
         "[" + string.Join(",", stations.Select(station => $$"""{"stationId":"{{station}}","value":{{value}}}""")) + "]";
 

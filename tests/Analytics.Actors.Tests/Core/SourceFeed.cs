@@ -14,7 +14,7 @@ internal sealed class SourceFeed(ShardSettings settings)
     private readonly Dictionary<TopicPartition, SourceOpening> openings = [];
     private readonly Dictionary<TopicPartition, long> ends = [];
 
-    /// <summary>The partition is read from now on, in this life.</summary>
+    /// <summary>Opens the partition in this incarnation.</summary>
     public SourceOpened Open(TopicPartition partition, long begin = 0, int incarnation = 0)
     {
         openings[partition] = new SourceOpening(partition, incarnation, begin, begin, null,
@@ -22,14 +22,14 @@ internal sealed class SourceFeed(ShardSettings settings)
         return new SourceOpened(openings[partition]);
     }
 
-    /// <summary>Records that were fetched together; between them and what was read before there is none.</summary>
+    /// <summary>Fetches these records together, with no other record between them and the previous fetch.</summary>
     public RunArrived Read(params LogRecord[] records)
     {
         var first = records[0];
         return Read(first.Partition, Math.Min(first.Offset, ends.GetValueOrDefault(first.Partition, first.Offset)), records[^1].Offset + 1, records);
     }
 
-    /// <summary>What a fetch from one offset up to another has brought.</summary>
+    /// <summary>Returns the result of a fetch that covers this offset range.</summary>
     public RunArrived Read(TopicPartition partition, long from, long to, params LogRecord[] records)
     {
         ends[partition] = to;

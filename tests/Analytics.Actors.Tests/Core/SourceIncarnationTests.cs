@@ -13,7 +13,7 @@ public class SourceIncarnationTests
     private static readonly TopicPartition Partition = new("METERS", 0);
     private static readonly RecordDigest Last = new(1_700_000_000_000, 0), Other = new(1_700_000_000_001, 0);
 
-    // Life 3, begun at 10; the shards stand at 40 and, the furthest, at 100.
+    // Incarnation 3 started at offset 10. Its shards are at offsets 40 and 100.
     private static readonly IncarnationFacts Known = new()
     {
         Row = new PartitionRow(Partition, 4, 3) { Next = 10, TopicId = Id },
@@ -55,9 +55,9 @@ public class SourceIncarnationTests
         SourceIncarnation.Decide(Known with { Row = Known.Row! with { TopicId = "" } }).ShouldBe(new IncarnationDecision.Continue(Known.Row!));
 
     [Theory]
-    // Cut back behind the furthest shard, to 60; the hindmost has not read what follows 40.
+    // The log is truncated to 60, before the furthest shard. The slowest shard is at 40.
     [InlineData(60, 40)]
-    // Behind all of them.
+    // The log is truncated before all shards.
     [InlineData(30, 30)]
     public void A_log_that_lost_its_end_with_a_broker_is_read_again_from_where_the_hindmost_shard_stood(int end, int begin) =>
         SourceIncarnation.Decide(Known with { Log = new(0, end), Found = null })
@@ -75,7 +75,7 @@ public class SourceIncarnationTests
         var facts = new IncarnationFacts { Log = new(0, 200), TopicId = Id, Start = latest };
         SourceIncarnation.Decide(facts).ShouldBe(new IncarnationDecision.First(latest, 0));
         SourceIncarnation.Decide(facts with { IsGrown = true }).ShouldBe(new IncarnationDecision.First(new StartPosition(StartKind.Earliest), 0));
-        // A row without a position does not tell which log its life was of.
+        // A row without a position does not identify the log of its incarnation.
         SourceIncarnation.Decide(facts with { Row = new PartitionRow(Partition, 4, 2) }).ShouldBe(new IncarnationDecision.First(latest, 3));
     }
 }

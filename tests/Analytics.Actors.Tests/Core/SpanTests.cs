@@ -13,7 +13,7 @@ public class SpanTests
 {
     private const string Minutes = """ "trigger": { "window": "1min", "lateness": "10s" } """;
 
-    // 02:13:20 UTC: twenty seconds into a minute.
+    // StartMs is 02:13:20 UTC, twenty seconds into a minute.
     private const long MinuteMs = StartMs - 20_000;
 
     [Fact]
@@ -25,7 +25,7 @@ public class SpanTests
         Send(node, "S1", 70);
         Spans(node).ShouldBe(["S1 02:13:00 [21,23,25,59]"]);
         node.Uploads("m")[0]["window"]!.ToJsonString().ShouldBe("""{"start":"2025-11-13T02:13:00Z","end":"2025-11-13T02:14:00Z","revision":1}""");
-        // Nothing comes any more: the station's clock goes on all the same.
+        // The station's watermark advances even without further records.
         node.Advance(64_999);
         node.Uploads("m").Count.ShouldBe(1);
         node.Advance(1);
@@ -51,7 +51,7 @@ public class SpanTests
         var node = Node(OneModule(Minutes));
         Send(node, "FAST", 21);
         Send(node, "SLOW", 21);
-        // Its clock is three minutes ahead.
+        // This station's clock is three minutes ahead.
         node.Produce(Meters, Values(200, "FAST"), timestampMs: MinuteMs + 200_000);
         Spans(node).ShouldBe(["FAST 02:13:00 [21]"]);
         Send(node, "SLOW", 30);
@@ -83,7 +83,7 @@ public class SpanTests
     {
         var node = Node(OneModule(""" "trigger": { "window": "6h" } """));
         Send(node, "S1", 21);
-        // 02:13:20, and the span ends at 04:00 by the pipeline's clock, +08:00.
+        // The time is 02:13:20 UTC. The span ends at 04:00 UTC, because the pipeline's time zone is +08:00.
         node.Advance(40 * 60_000);
         node.Shard.Stations.ShouldBeEmpty();
         node.Advance(66 * 60_000 + 43_000);
@@ -102,7 +102,7 @@ public class SpanTests
         node.Calls.ShouldHaveSingleItem().Input["capacity"]!.GetValue<int>().ShouldBe(7);
     }
 
-    /// <summary>Whatever order entries come in within the lateness, and wherever the process ends: every span once, and exactly.</summary>
+    /// <summary>Checks that every span is delivered once with exactly its entries, for any order within the lateness and any crash point.</summary>
     [Fact]
     [Trait("Tier", "Full")]
     public void Spans_survive_crashes_at_any_moment()
@@ -114,7 +114,7 @@ public class SpanTests
             var node = Node(OneModule(Minutes, seed % 2 == 0 ? "" : "\"keyed\": \"station\""),
                 new CoreNodeOptions { Shards = 2, Seed = seed, CrashAtSteps = crashes });
             var sent = new SortedDictionary<string, SortedSet<int>>(StringComparer.Ordinal);
-            // Read again from the beginning, some time later.
+            // The records are read as history, an hour later.
             node.Advance(3_600_000);
             foreach (var second in Enumerable.Range(20, 220).Select(second => (Second: second, At: second + random.Next(9))).OrderBy(entry => entry.At)
                 .Select(entry => entry.Second))
@@ -134,7 +134,7 @@ public class SpanTests
         }
     }
 
-    /// <summary>A late entry, of whichever topic and whether or not its minute had any, corrects the result; no minute is called for anew.</summary>
+    /// <summary>Checks that a late entry of any topic corrects its minute, even a minute without earlier entries, and that no minute reopens.</summary>
     [Theory]
     [InlineData(Meters, 22, "S1 02:13:00 [21,22] 7")]
     [InlineData("PARAMS", 22, "S1 02:13:00 [21] 22")]
@@ -167,7 +167,7 @@ public class SpanTests
     public void A_window_ends_as_it_was_begun_and_those_of_another_length_follow_it()
     {
         var node = Node(OneModule(""" "trigger": { "window": "3min" } """));
-        // 02:12 to 02:15, by the pipeline's clock.
+        // The window is 02:12 to 02:15, aligned to the pipeline's time zone.
         Send(node, "S1", 30);
         node.Restart(PipelineFiles.Valid(OneModule(""" "trigger": { "window": "2min" } """)));
         Send(node, "S1", 110);
@@ -202,7 +202,7 @@ public class SpanTests
         node.DeadLetterReasons.ShouldBe(["wrong-type"]);
     }
 
-    /// <summary>What a station sent in time is never late because nobody could read it.</summary>
+    /// <summary>Checks that an entry that was sent in time does not become late because the node could not read it.</summary>
     [Theory]
     [InlineData(30_000)]
     [InlineData(3_600_000)]
@@ -213,7 +213,7 @@ public class SpanTests
         SeeEnds(node, 1);
         node.Advance(outageMs + 60_000);
         node.Uploads("m").ShouldBeEmpty("nobody has heard of the brokers");
-        // They are there again, and the station's next entry is under way.
+        // The brokers are back, and the station's next entry is in transit.
         SeeEnds(node, 1);
         node.Advance(4_000);
         SeeEnds(node, 2);
@@ -231,8 +231,8 @@ public class SpanTests
     }
 
     /// <summary>
-    /// Two topics, entries in any order, another length and lateness on the way, and crashes: each entry is in the newest result of one window, which is
-    /// that of its time, or a dead letter.
+    /// Checks that each entry is either in the newest result of exactly one window or a dead letter. The test uses two topics, random entry order, crashes,
+    /// and a change of length and lateness.
     /// </summary>
     [Fact]
     [Trait("Tier", "Full")]
@@ -295,7 +295,7 @@ public class SpanTests
 
     private static IEnumerable<int> Listed(JsonNode? seen) => seen?.AsArray().Select(value => (int)value!) ?? [];
 
-    // The value of the entry that a dead letter is of.
+    // Returns the value of the entry in a dead letter.
     private static int Late(JsonObject letter)
     {
         letter["reason"]!.GetValue<string>().ShouldBe("late-entry");
@@ -305,21 +305,21 @@ public class SpanTests
 
     private static string Text(JsonNode? seen) => seen?.ToJsonString() ?? "nothing";
 
-    // The same with the number of the call.
+    // Like Spans, with the revision of each call.
     private static IEnumerable<string> Results(CoreNode node) => node.Uploads("m").Select(upload =>
         $"{upload["station_id"]} {upload["window"]!["start"]!.GetValue<string>()[11..19]} {upload["output"]!["seen"]} {upload["window"]!["revision"]}");
 
     private static IEnumerable<string> Windows(CoreNode node) => node.Uploads("m").Select(upload =>
         $"{upload["window"]!["start"]!.GetValue<string>()[11..19]} {upload["window"]!["end"]!.GetValue<string>()[11..19]} {upload["output"]!["seen"]!.ToJsonString()}");
 
-    // At its time, or late.
+    // Sends the entry at its event time, or late if that time has passed.
     private static void Send(CoreNode node, string station, int second)
     {
         node.Advance(Math.Max(0, MinuteMs + second * 1_000 - node.NowMs));
         node.Produce(Meters, Values(second, station), timestampMs: MinuteMs + second * 1_000);
     }
 
-    // Station, start of the span, and what the module has seen.
+    // Returns the station, the start of the span and the module's input for each upload.
     private static IEnumerable<string> Spans(CoreNode node) => node.Uploads("m").Select(upload =>
         $"{upload["station_id"]} {upload["window"]!["start"]!.GetValue<string>()[11..19]} {upload["output"]!["seen"]!.ToJsonString()}");
 }

@@ -42,7 +42,7 @@ public class StationTableTests
         var dictionary = new Dictionary<string, Station>();
         for (var step = 0; step < 20_000; step++)
         {
-            // Grows to some hundreds, shrinks to few, and grows again.
+            // The table grows to several hundred stations, shrinks, and grows again.
             var id = $"S{random.Next(700)}";
             var removes = random.Next(100) < (step / 4_000 % 2 == 0 ? 20 : 80);
             if (dictionary.TryGetValue(id, out var known))
@@ -82,7 +82,7 @@ public class StationTableTests
     [Fact]
     public void Below_the_limit_a_station_goes_when_it_was_idle_and_not_before()
     {
-        // Used at 100, an eighth of 1,000 after it came at most: it was not moved for that.
+        // A use at 100 is within an eighth of the idle time of 1,000, so it does not move the station in the LRU list.
         var residents = Residents(most: 10, "S1", "S2", "S3");
         residents.Use(residents.Find("S1")!, 100);
         residents.Passivate(idleSinceMs: 50, 0).ShouldBe(2);

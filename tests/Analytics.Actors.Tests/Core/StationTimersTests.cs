@@ -7,7 +7,7 @@ public class StationTimersTests
 {
     private const long DayMs = 86_400_000;
 
-    /// <summary>An interval of a day, and under it the second of silence behind every order.</summary>
+    /// <summary>Simulates a one-day interval that alternates with the one-second idle timeout after each charging order.</summary>
     [Fact]
     public void A_timer_that_is_moved_to_earlier_and_back_again_does_not_pile_up_entries()
     {

@@ -23,7 +23,7 @@ public class TimesTests
         node.Produce("GRID", Rows("S1", "2025-10-26 00:00", "2025-10-26 01:00", "2025-10-26 02:00", "2025-10-26 02:00", "2025-10-26 03:00"));
         Seen(node).ShouldBe("""[1,2,3,4,5] ["2025-10-26 00:00:00","2025-10-26 01:00:00","2025-10-26 02:00:00","2025-10-26 02:00:00","2025-10-26 03:00:00"]""");
         node.Restart();
-        // Newest first says the same.
+        // Rows in descending time order are resolved too.
         node.Produce("GRID", Rows("S1", "2025-10-26 03:00", "2025-10-26 02:00", "2025-10-26 02:00", "2025-10-26 01:00", "2025-10-26 00:00"));
         Seen(node).ShouldStartWith("[5,4,3,2,1] ");
         node.Events.OfType<WarningsRaised>().ShouldBeEmpty();

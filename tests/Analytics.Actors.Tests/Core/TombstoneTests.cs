@@ -117,7 +117,7 @@ public class TombstoneTests
         node.Events.OfType<BatchTimedOut>().ShouldBeEmpty("it had its answer");
     }
 
-    /// <summary>Wherever the process ends, and however often records are read again, each value stands that came after the last removal.</summary>
+    /// <summary>Checks that every value after the last tombstone survives any crash point and any amount of reprocessing.</summary>
     [Fact]
     public void A_crash_anywhere_takes_nothing_away_that_came_later() => Prop.ForAll(
         Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
@@ -144,7 +144,7 @@ public class TombstoneTests
             Windows(node).ShouldBe(expected.Keys.Select(station => $"{station} METERS"), $"seed {seed}");
         }).Check(TestSeed.Config.WithMaxTest(60));
 
-    // As the store has them; the last thing to ask.
+    // Reads the windows from the store. This takes over the shards, so call it last.
     private static IEnumerable<string> Windows(CoreNode node)
     {
         node.Advance(2_000);

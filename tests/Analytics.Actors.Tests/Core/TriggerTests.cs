@@ -299,7 +299,7 @@ public class TriggerTests
         node.Complete("m", "S1", Error("1"));
         node.Advance(200);
         node.Complete("m", "S1", Error("2"));
-        // Two attempts have failed, none is running: the third one is still due.
+        // Two attempts have failed and none is running, so the third attempt is still due.
         node.Restart();
         node.Advance(1_000);
         node.Calls.Count.ShouldBe(3);
@@ -338,7 +338,7 @@ public class TriggerTests
         node.Calls.ShouldAllBe(call => call.Call.Id.Attempt == 1);
     }
 
-    /// <summary>So it is where a worker dies for want of memory, and the service manager then stops its node.</summary>
+    /// <summary>Simulates a worker that runs out of memory, after which the service manager stops its node.</summary>
     [Fact]
     public void A_failed_attempt_counts_although_its_node_is_stopped_and_another_one_goes_on()
     {

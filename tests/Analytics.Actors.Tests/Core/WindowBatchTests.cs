@@ -37,7 +37,7 @@ public class WindowBatchTests
         node.Events.OfType<BatchCompleted>().ShouldHaveSingleItem().ShouldBe(new BatchCompleted(new ShardId(0), "m", First, 3, 3));
     }
 
-    /// <summary>Of the first answer nobody announced the record: it may have been too far ahead of the clock, which has come there since.</summary>
+    /// <summary>The first outcome has no manifest. Its record may have been too far ahead of the clock, which has since caught up.</summary>
     [Fact]
     public void A_window_that_was_let_go_and_opens_again_in_one_checkpoint_is_stored()
     {
@@ -307,7 +307,7 @@ public class WindowBatchTests
         node.Restart();
         HearWindows(node, 0, StartMs, StartMs, "S1");
         node.Run();
-        // The clock is beyond the window, but S2 has answered a record whose manifest is still to come.
+        // Event time has passed the window, but S2 has an outcome for a record whose manifest has not arrived.
         HearWindows(node, 1, StartMs + 10_000, StartMs + 10_000, partition: 1, "S9");
         node.Run();
         node.Uploads("m").ShouldBeEmpty();
@@ -427,7 +427,7 @@ public class WindowBatchTests
     private static CoreNode Node(string batch = "", string module = "", CoreNodeOptions? options = null) =>
         Later(new CoreNode(OneModule(Window(batch) + (module.Length == 0 ? "" : ", " + module)), options));
 
-    // The records of these tests are of an hour ago, so that event time goes on by them alone and never comes to the clock.
+    // The test records are an hour old, so only records advance event time, and it never reaches the clock.
     private static CoreNode Later(CoreNode node)
     {
         node.Advance(3_600_000);

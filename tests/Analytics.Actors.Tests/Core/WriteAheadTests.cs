@@ -19,7 +19,7 @@ public class WriteAheadTests
             """),
         new CoreNodeOptions { Adjust = settings => settings with { WriteAheadCheckpoints = Careful } });
 
-    // Of each call: whether a checkpoint held its attempt when it began.
+    // Records for each call whether a checkpoint held its attempt when the call started.
     private readonly List<(string Station, bool WasWritten)> begun = [];
 
     public WriteAheadTests()

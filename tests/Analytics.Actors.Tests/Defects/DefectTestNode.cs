@@ -23,10 +23,10 @@ internal sealed class DefectTestNode : IAsyncDisposable
     private DataConsumer? reader;
     private PartitionProducer? producer;
 
-    /// <param name="topics">Topics that are there before the node starts, with their partition counts.</param>
+    /// <param name="topics">The topics that exist before the node starts, with their partition counts.</param>
     public DefectTestNode(string pipeline, IReadOnlyDictionary<string, int> topics, IReadOnlyDictionary<string, IModule> modules, int shards = 4)
     {
-        // The embedded broker creates no topic because a client asks for it.
+        // Create the node's own topics in advance.
         var all = new Dictionary<string, int>
         {
             [Group + ".dead-letters"] = 1, [Group + ".replays"] = 1, ["MODULE-OUTPUT-M"] = 4,
@@ -59,7 +59,7 @@ internal sealed class DefectTestNode : IAsyncDisposable
         (await producer.SendAsync(new TopicPartition(topic, partition), System.Text.Encoding.UTF8.GetBytes(value))).Result.ShouldBe(SendResult.Sent);
     }
 
-    /// <summary>Reads the topic from its beginning until a record is there that meets the condition.</summary>
+    /// <summary>Reads the topic from its beginning until a record meets the condition.</summary>
     public async Task<JsonObject> ReadUntilAsync(string topic, int partitions, Func<JsonObject, bool> condition)
     {
         if (reader is null)

@@ -48,9 +48,9 @@ public class DeliveryDefects
             var path = Path.Combine(Path.GetDirectoryName(file.Path)!, $"{crash}.db");
             var node = new CoreNode(OneModule("\"retries\": 5"), new CoreNodeOptions
             {
-                // The database for some moments, for it takes its time; memory for all others.
+                // SQLite is slow, so only every eighth crash point uses it.
                 OpenStore = crash % 8 == 0 ? () => new SqliteCheckpointStore(path) : null,
-                // Commits, calls and messages overtake each other in ever new ways.
+                // Each seed interleaves commits, calls and messages differently.
                 Seed = crash, CrashAtSteps = new HashSet<int> { crash, crash + 4 },
             });
             node.Write(Meters, Values(1, "S1", "S2"));
@@ -127,7 +127,7 @@ public class DeliveryDefects
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Complete("m", "S2", Result("""{"saw":1}"""));
-        // The slow station is still at work on the first batch when two more come.
+        // The slow station is still processing the first batch when two more arrive.
         node.Produce(Meters, Values(2, "S1"));
         node.Produce(Meters, Values(3, "S1"));
         for (var saw = 1; saw <= 3; saw++) node.Complete("m", "S1", Result($$"""{"saw":{{node.Calls[^1].Input["value"]}}}"""));
@@ -172,7 +172,7 @@ public class DeliveryDefects
             node.Write(Meters, Values(1, "S1", "S2"), partition: 3);
             node.Write(Meters, Values(2, "S1"), partition: 0);
             while (node.Calls.Count == 0) node.Step();
-            // Routed, and then again by the next process.
+            // The record is routed once here and again after the restart.
             node.Restart();
             return string.Join(" | ",
                 new[] { "first",
@@ -189,7 +189,7 @@ public class DeliveryDefects
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "PARAMS", "ORDERS"], "onIncomplete": "wait" } """), new CoreNodeOptions { Shards = 16 });
         var stations = Enumerable.Range(1, 30).Select(number => $"S{number}").ToArray();
-        // The same station stands in another partition of each topic.
+        // Each topic has the same station in a different partition.
         for (var number = 0; number < stations.Length; number++)
         {
             node.Produce(Meters, Values(number, stations[number]), partition: number % 5);

@@ -30,7 +30,7 @@ public class NodeDefects
         await using var node = new DefectTestNode(OneModule(), new Dictionary<string, int> { [Meters] = 1 }, new Dictionary<string, IModule>());
         await node.Host.StartAsync(default);
         node.Host.Failure.IsCompleted.ShouldBeFalse();
-        // No message of a node: an invariant that is broken.
+        // An unknown message type violates an invariant.
         node.Host.Running!.Shards.Post(new UnheardOf());
         await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Executors.Completion.WaitAsync(Waiting.Timeout));
         await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.WaitAsync(Waiting.Timeout));
@@ -49,7 +49,7 @@ public class NodeDefects
         var module = new FunctionModule("m", input =>
         {
             threads[Environment.CurrentManagedThreadId] = 0;
-            // Code that cannot be stopped.
+            // This code ignores cancellation.
             if (input.Station is "S0" or "S1")
             {
                 blocked.Add(input.Station);
@@ -72,7 +72,7 @@ public class NodeDefects
         others.OfType<CallReturned>().Where(answer => answer.Outcome.Kind == CallOutcomeKind.Result).ShouldAllBe(answer => answer.Call.Trigger >= 2);
         threads.ShouldNotContainKey(Environment.CurrentManagedThreadId);
 
-        // They have answered with an error when their time is up, and keep their slots until their code returns.
+        // The blocked calls time out with an error, and keep their slots until their code returns.
         clock.Advance(TimeSpan.FromSeconds(2));
         await answers.WaitUntil(all => all.OfType<CallReturned>().Count(answer => answer is { Outcome.Kind: CallOutcomeKind.Timeout, Releases: false }) == 2);
         pool.Stuck.Select(stuck => stuck.Station).Order().ShouldBe(["S0", "S1"]);

@@ -153,7 +153,7 @@ public class StationDefects
         {
             var input = call.Call.Input.ToJson();
             if (call.Call.Id.Attempt > 1) return Result(JsonNode.Parse(input)!.ToJsonString());
-            // It edits what it was given in every way that it has, and fails.
+            // The module mutates its input in every possible way and then fails.
             Encoding.UTF8.GetString(input).ShouldContain(held);
             input.AsSpan().Fill((byte)'9');
             call.Input["value"]!["deep"]![0] = 99;
@@ -200,7 +200,7 @@ public class StationDefects
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
         node.Calls[^1].Input["value"]!.ToJsonString().ShouldBe("[1,2,3,4]");
 
-        // A smaller window, another field, one topic gone and a new one.
+        // The new pipeline has a smaller window, an additional field, one removed topic and one new topic.
         node.Restart(PipelineFiles.Valid(Build(
             """
             "METERS": { "envelope": "list", "window": 2, "fields": ["value", { "from": "unit", "as": "of" }] },

@@ -37,7 +37,7 @@ public class DemoLedgerTests
         report.LatencyDetailsMs.Events.ShouldSatisfyAllConditions(events => events.Count.ShouldBeGreaterThan(100), events => events.P99.ShouldBe(20),
             events => events.Max.ShouldBe(20));
         report.LatencyDetailsMs.Orders.Count.ShouldBeGreaterThan(100);
-        // The run uploads an order 1,020 ms after its acknowledgement; its second closed at the latest 1,000 ms after it.
+        // The run uploads an order 1,020 ms after its acknowledgement. Its second closed at most 1,000 ms after the acknowledgement.
         report.LatencyDetailsMs.Orders.Max.ShouldBeInRange(20, 1_020);
         report.LatencyMs.Max.ShouldBe(report.LatencyDetailsMs.Orders.Max);
     }
@@ -345,7 +345,7 @@ public class DemoLedgerTests
             };
         }
 
-        // Sequences of this shard go on after the last one that it used.
+        // Continue after the last sequence number of this shard.
         var next = run.Uploads.Where(upload => upload.Topic == DemoPipeline.GuidanceOutput)
             .Select(upload => Origin.TryParse(upload.Origin, out var other) && other.Shard == origin.Shard ? other.Sequence : 0).Max() + 1;
         run.Feed();
@@ -466,7 +466,7 @@ public class DemoLedgerTests
     public void A_canary_that_a_comparison_cannot_hear_fails_the_report()
     {
         var witness = new Dictionary<ChecksumKey, EventChecksum> { [new ChecksumKey(0, ScheduleTopics.Meter, 0)] = default(EventChecksum).With(new EventOffset(1, 0, 0)) };
-        // The places on offer are not those of the books, as if the ledger hashed wrongly.
+        // The supplied offsets differ from those in the checksum, as if the ledger hashed incorrectly.
         var canary = LedgerCanary.Run(witness, witness, _ => ([new EventOffset(9, 0, 0), new EventOffset(9, 0, 0)], true), new HashSet<DeadLetterKey>(),
             new Dictionary<DeadLetterKey, int>(),
             [new UploadSample("m", false, ["A"],

@@ -13,7 +13,7 @@ public class DemoTopicsTests
         var topics = new DemoTopics(DemoPipeline.Create(), "g", 8);
         topics.Internal.ShouldBe(new Dictionary<string, int> { ["g.dead-letters"] = 2, ["g.replays"] = 2 }, ignoreOrder: true);
         topics.Sources.Keys.ShouldBe(ScheduleTopics.All, ignoreOrder: true);
-        // No module that is switched off uploads anything.
+        // A disabled module has no output topic.
         topics.Outputs.Keys.ShouldBe([DemoPipeline.LoadOutput, DemoPipeline.EvaluationOutput, DemoPipeline.GuidanceOutput], ignoreOrder: true);
     }
 

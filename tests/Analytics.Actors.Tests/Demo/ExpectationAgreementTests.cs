@@ -27,7 +27,7 @@ public class ExpectationAgreementTests
             foreach (var part in split.Events)
             {
                 part.Ordinal.ShouldBe(0);
-                // A window counts items inside the part: the parts that a window refuses hold consecutive items.
+                // A window's item indexes are relative to the station event. The events that a window rejects hold consecutive items.
                 rejections.AddRange(TopicWindows.Create(topic, pipeline.TimeZone).Apply(split.ItemsOf(part), record.TimestampMs, record.TimestampMs)
                     .Rejected.Select(item => new ExpectedRejection(part.Index + item.Index, item.Reason.Code)));
             }

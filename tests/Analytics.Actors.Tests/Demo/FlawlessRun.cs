@@ -98,7 +98,7 @@ internal sealed class FlawlessRun
         Uploads[upload] = Uploads[upload] with { Value = Encoding.UTF8.GetBytes(json.ToJsonString()) };
     }
 
-    /// <summary>The first upload of a module with at least so many stations.</summary>
+    /// <summary>Returns the index of the module's first upload with at least this many stations.</summary>
     public int IndexOfUpload(string module, int stations = 1) => Uploads.FindIndex(upload =>
     {
         var json = JsonNode.Parse(upload.Value.Span)!;

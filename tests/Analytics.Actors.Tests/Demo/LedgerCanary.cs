@@ -15,7 +15,7 @@ internal sealed record UploadSample(string Module, bool IsLegacy, IReadOnlyList<
 /// </summary>
 internal static class LedgerCanary
 {
-    /// <summary>Injects faults into the marks, the dead letters and one upload of each module of a run.</summary>
+    /// <summary>Injects faults into the checksums, the dead letters and one upload of each module of a run.</summary>
     public static IReadOnlyList<PlantedFault> Run(FlawlessRun run)
     {
         run.Feed();
@@ -53,14 +53,14 @@ internal static class LedgerCanary
         List<PlantedFault> planted, IReadOnlyDictionary<ChecksumKey, EventChecksum> expected, IReadOnlyDictionary<ChecksumKey, EventChecksum> applied,
         ChecksumComparison.PlacesOf places)
     {
-        // The faults need a shard and partition whose marks agree and that has a known record position.
+        // The faults need a shard and partition whose checksums agree and that has a known record position.
         var ground = expected.OrderBy(entry => entry.Key.Topic, StringComparer.Ordinal).ThenBy(entry => entry.Key.Partition).ThenBy(entry => entry.Key.Shard)
             .Where(entry => applied.TryGetValue(entry.Key, out var witness) && witness == entry.Value && places(entry.Key).Places.Any())
             .Select(entry => entry.Key).Take(1).ToArray();
         var copy = new Dictionary<ChecksumKey, EventChecksum>(applied);
         if (ground.Length == 0)
         {
-            // No marks agree, so add a synthetic partition to copies of both sides.
+            // No checksums agree, so add a synthetic partition to copies of both sides.
             var invented = new ChecksumKey(0, "canary", 0);
             expected = new Dictionary<ChecksumKey, EventChecksum>(expected) { [invented] = default(EventChecksum).With(new EventOffset(7, 0, 0)).With(new EventOffset(8, 0, 0)) };
             copy[invented] = expected[invented];

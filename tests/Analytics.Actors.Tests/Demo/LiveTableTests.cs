@@ -82,7 +82,7 @@ public class LiveTableTests
         var running = live.RunAsync(CancellationToken.None);
         live.Show(Snapshot(1));
         await writer.Entered.WaitAsync();
-        // The writer hangs: these must return all the same.
+        // The writer is blocked, but these calls must still return.
         for (var second = 2; second < 500; second++) live.Show(Snapshot(second));
         running.IsCompleted.ShouldBeFalse();
         gate.Set();

@@ -57,10 +57,10 @@ public class StationFleetTests
         records.Select(record => record.Topic).Distinct().Order().ShouldBe(ScheduleTopics.All.Order());
         double Share(params string[] topics) => (double)records.Count(record => topics.Contains(record.Topic)) / records.Count;
         Share(ScheduleTopics.CarOrder).ShouldBeInRange(0.55, 0.62);
-        // The burst tells of every host once.
+        // The initial burst reports every host once.
         Share(ScheduleTopics.HostDcdc).ShouldBeInRange(0.27, 0.32);
         Share(ScheduleTopics.Storage, ScheduleTopics.HostAcdc, ScheduleTopics.Pv, ScheduleTopics.Gun).ShouldBeInRange(0.065, 0.08);
-        // The burst and the pushes count with the rest, so that it may be a little more than 2.5 %.
+        // The burst and the pushes are included, so the share may slightly exceed 2.5 %.
         Share(ScheduleTopics.Meter, ScheduleTopics.Error, ScheduleTopics.StationParam, ScheduleTopics.RealtimeData, ScheduleTopics.Calendar,
             ScheduleTopics.Weather, ScheduleTopics.CarPrice)
             .ShouldBeInRange(0.02, 0.05);
@@ -75,7 +75,7 @@ public class StationFleetTests
     {
         var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 2_000, BadRecordEveryMs = 0 });
         _ = fleet.Next(fleet.FlowFromMs + 10_000 - 1).Count();
-        // Beside the flow only the pushes on schedule.
+        // Only the scheduled pushes add to the steady flow.
         fleet.Next(fleet.FlowFromMs + 15_000 - 1).Count().ShouldBeInRange(10_000, 10_060);
     }
 
@@ -114,7 +114,7 @@ public class StationFleetTests
         }
     }
 
-    // By hand, from the topics' description; not by the code under test.
+    // Written by hand from the topic descriptions, independently of the code under test.
     private static List<JsonElement> Items(DemoRecord record)
     {
         var json = JsonDocument.Parse(record.Value).RootElement;
@@ -169,7 +169,7 @@ public class StationFleetTests
             session.Select(order => $"{order.GetProperty("stationId")} {order.GetProperty("gunNo")}").Distinct().Count().ShouldBe(1);
         }
 
-        // Cars go, others come.
+        // Some charging sessions end during the run.
         var ended = orders.Where(order => !order.GetProperty("endChargeTime").GetString()!.StartsWith("2070", StringComparison.Ordinal)).ToArray();
         ended.Length.ShouldBeGreaterThan(3);
         ended.ShouldAllBe(order => order.GetProperty("outputPower").GetDouble() == 0);
@@ -186,7 +186,7 @@ public class StationFleetTests
         var told = needed.ToDictionary(topic => topic, topic => Stations(burst, topic));
         foreach (var topic in needed) told[topic].Count.ShouldBeGreaterThan((int)(fleet.StationCount * 0.9));
 
-        // Late ones follow within ten seconds; silent ones never say a word.
+        // Late stations follow within ten seconds. Silent stations send nothing.
         burst.AddRange(fleet.Next(StartMs + 10_000));
         foreach (var topic in needed) Stations(burst, topic).ShouldBe(fleet.ActiveStations, ignoreOrder: true);
         fleet.ActiveStations.Count().ShouldBe(195);
@@ -326,7 +326,7 @@ public class StationFleetTests
     [Trait("Tier", "Full")]
     public void Five_thousand_records_a_second_cost_a_small_part_of_a_core()
     {
-        // The best of a few runs: in the first ones code is still compiled.
+        // Take the best of several runs, because the first runs include JIT compilation.
         var best = Enumerable.Range(0, 4).Max(_ =>
         {
             var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 5_000 });
@@ -338,6 +338,6 @@ public class StationFleetTests
         best.ShouldBeGreaterThan(20_000);
     }
 
-    // Of this thread: what others do meanwhile does not count.
+    // Measures only this thread's CPU time, so that concurrent tests do not count.
     private static double ProcessorSeconds() => long.Parse(File.ReadAllText("/proc/thread-self/schedstat").Split(' ')[0], CultureInfo.InvariantCulture) / 1e9;
 }

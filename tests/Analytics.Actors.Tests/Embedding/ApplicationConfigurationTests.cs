@@ -79,7 +79,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
         var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "embedding.md"));
         var blocks = page.Split("```json\n").Skip(1).Select(part => part[..part.IndexOf("```", StringComparison.Ordinal)]).ToList();
         Valid($"{{ {blocks[0]} }}").Kafka.BootstrapServers.ShouldBe("127.0.0.1:9092");
-        // Which the sample application runs.
+        // The sample application runs this pipeline.
         blocks[1].ShouldBe(File.ReadAllText(Path.Combine(Repository.Root, "tests", "Analytics.Actors.Sample", "pipeline.json")));
     }
 

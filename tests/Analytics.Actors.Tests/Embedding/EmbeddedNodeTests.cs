@@ -44,16 +44,16 @@ public sealed class EmbeddedNodeTests : IDisposable
         });
         await host.StartAsync();
         var node = host.Services.GetRequiredService<AnalyticsService>().Node!;
-        // The actor system starts beside the rest.
+        // The actor system starts concurrently with the rest of the node.
         await extended.Task.WaitAsync(Waiting.Timeout);
         node.Context.Modules.IsInstalled("known").ShouldBeTrue();
         log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: Module stranger ", StringComparison.Ordinal));
-        // The log that the node shows to others holds nothing of the application's.
+        // The log that the node exposes contains no entries of the application.
         host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Application").LogInformation("a secret of the application");
         var shown = node.Context.Log.Take(null, 1_000, LogLevel.Trace, null);
         shown.ShouldContain(line => line.Message.StartsWith("NodeStarted", StringComparison.Ordinal));
         shown.ShouldNotContain(line => line.Message.Contains("secret", StringComparison.Ordinal));
-        // Nobody has asked for it.
+        // The node does not listen unless the application enables it.
         node.ListeningAt.ShouldBeNull();
 
         await host.StopAsync();
@@ -116,7 +116,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         using var host = Build(broker.BootstrapServers, behavior: BackgroundServiceExceptionBehavior.Ignore);
         await host.StartAsync();
         var node = host.Services.GetRequiredService<AnalyticsService>().Node!;
-        // As it is a moment after the start.
+        // Simulate the state just after the start, when the node is not registered yet.
         await node.Connections!.Registrar.Store.ForgetNodeAsync(node.Options.NodeId, CancellationToken.None);
         await node.Connections.DownAsync(node.Options.NodeId, "a test", CancellationToken.None);
         await log.WaitFor("BackgroundService failed");

@@ -67,7 +67,7 @@ internal sealed class CountingLog
 
         public int AssignedCount => assigned.Count;
 
-        /// <summary>Returns false if the effect is not a fetch order.</summary>
+        /// <summary>Returns false if the effect is not a fetch request.</summary>
         public bool Execute(NodeEffect effect)
         {
             if (effect is ReadSource read) assigned[(read.Opening.Partition, read.Stream)] = (read.Opening, read.From, false);

@@ -125,7 +125,7 @@ public class EventWireTests
         return batch;
     }
 
-    // Bytes changed, cut off, doubled or put in: also what happens to be right, with fields unknown or in another order.
+    // Changes, removes, duplicates or inserts bytes. The result may still be valid, with unknown or reordered fields.
     private static byte[] Mutated(byte[] bytes, Random random)
     {
         var changed = bytes.ToList();

@@ -67,7 +67,7 @@ internal static class FormatSamples
         {
             Triggers =
             {
-                // A call that failed once and whose window has moved on since its trigger.
+                // A call that failed once, and whose window has changed since its trigger.
                 new TriggerState
                 {
                     Id = 41, Module = "m", Attempts = 1, Failures = 1, CapturedMs = 1_763_000_000_500,
@@ -78,7 +78,7 @@ internal static class FormatSamples
                         new CapturedTopic { Topic = "PARAMS", Status = 1, AgeSeconds = 3.5 },
                     },
                 },
-                // One that waits for missing topics, with the second of orders that it delivers.
+                // A call that waits for missing topics, with the second of orders that it delivers.
                 new TriggerState
                 {
                     Id = 42, Module = "o", IncompleteDueMs = 1_763_000_009_000,

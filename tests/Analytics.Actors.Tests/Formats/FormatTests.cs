@@ -131,7 +131,7 @@ public class FormatTests
         ((int)JsonNode.Parse(call.Input.ToJson())!["value"]!).ShouldBe(1);
         call.Input.Quality.AgeSeconds.ShouldBe([KeyValuePair.Create("METERS", 0.25), KeyValuePair.Create("PARAMS", 3.5)]);
 
-        // An orderly stop puts the call back, so that the state is what it was.
+        // A graceful stop returns the call to pending, which restores the original state.
         var checkpoint = shard.TakeCheckpoint(true, NowMs);
         Convert.ToHexString(checkpoint.ShardState).ShouldBe(Hex("shard-state"));
         var stationState =

@@ -94,7 +94,7 @@ public class Version02Tests
                 new BatchAnswerState { Station = "S9", Outcome = 2, Reason = "early" },
             },
         },
-        // A further row: S1 has answered for the third time, and S2 too.
+        // An additional row with the third outcome of S1 and an outcome of S2.
         ["batch-state-window-tail"] = new BatchState
         {
             Module = "w",

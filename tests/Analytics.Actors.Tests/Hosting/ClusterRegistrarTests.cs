@@ -124,13 +124,13 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         for (var beat = 0; beat < 6; beat++) await BeatAsync();
         (await VanishedAsync()).ShouldBe(["node-3"]);
 
-        // Who told it leaves: the next one looks at what was told already.
+        // The reporting node leaves. The next node checks which events were already reported.
         await first.Node.LeaveAsync("");
         nodes.RemoveAll(node => node.Registrar == first.Node);
         for (var beat = 0; beat < 5; beat++) await BeatAsync();
         (await VanishedAsync()).ShouldBe(["node-3"]);
 
-        // It comes back, and vanishes again.
+        // The node returns and vanishes again.
         third.Store.IsUnavailable = false;
         await BeatAsync();
         third.Store.IsUnavailable = true;
@@ -175,8 +175,8 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Two seconds pass, and every node (or one of them) has told of itself, or tried to, and waits for the next time: one that did
-    /// not wait yet would let these two seconds pass and wait for two more.
+    /// Advances the clock by two seconds, and waits until all or the given nodes have attempted a heartbeat and wait for the next one. A node that is not
+    /// yet waiting would miss the next advance.
     /// </summary>
     private async Task BeatAsync(params ClusterRegistrar[] only)
     {

@@ -36,7 +36,7 @@ public class HugePagesTests
         held.AsSpan().IndexOfAnyExcept((byte)1).ShouldBe(-1);
     }
 
-    // Of the mapping in which the array begins.
+    // Returns the huge page bytes of the mapping that contains the start of the array.
     private static long HugeBytes(byte[] held)
     {
         var place = (ulong)Marshal.UnsafeAddrOfPinnedArrayElement(held, 0);

@@ -34,7 +34,7 @@ public class LoopWatchdogTests
             using var timeout = new CancellationTokenSource(Waiting.Timeout);
             while (Volatile.Read(ref looks) == before && !watch.Hung.IsCompleted && !timeout.IsCancellationRequested)
             {
-                // Where the watch has no time to look, more than one second passes before it does.
+                // If the watchdog's thread is delayed, more than one second passes between its checks.
                 if (moves && seconds++ % 9 == 0) Interlocked.Increment(ref turns);
                 time.Advance(TimeSpan.FromSeconds(1));
                 await Task.Yield();

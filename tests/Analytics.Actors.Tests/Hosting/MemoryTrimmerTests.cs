@@ -8,26 +8,26 @@ public class MemoryTrimmerTests
     private const long Megabyte = 1024 * 1024;
 
     [Theory]
-    // A node that works on as it did: what it holds beside what lives is right, however much is allocated.
+    // Under steady load, the headroom above the live heap is appropriate at any allocation rate.
     [InlineData(100, 100, 3_600, 120, 60, MemoryStep.None)]
     [InlineData(100, 120, 3_600, 500, 260, MemoryStep.None)]
-    // One that was flooded and has less to do now.
+    // The load has dropped after a burst.
     [InlineData(24, 100, 30, 120, 60, MemoryStep.Compact)]
     [InlineData(26, 100, 30, 120, 60, MemoryStep.None)]
-    // It never had much to do.
+    // The load was never high.
     [InlineData(1, 31, 30, 120, 60, MemoryStep.None)]
-    // It has its records every ten seconds, and what is between them is no end of a flood: not all threads wait each time.
+    // Records arrive every ten seconds. The gaps must not count as the end of a burst, or each gap would pause all threads.
     [InlineData(0, 100, 10, 120, 60, MemoryStep.None)]
-    // It does nothing: now and then, for the sake of what left memory meanwhile.
+    // An idle node compacts occasionally, to release the memory that was freed meanwhile.
     [InlineData(1, 1, 599, 120, 60, MemoryStep.None)]
     [InlineData(1, 1, 600, 120, 60, MemoryStep.Compact)]
-    // A flood has left more than the work that goes on needs; not at each look.
+    // A burst has left more memory than the current load needs. The minimum delay still applies.
     [InlineData(100, 100, 30, 130, 60, MemoryStep.Compact)]
     [InlineData(100, 100, 29, 130, 60, MemoryStep.None)]
     [InlineData(100, 100, 30, 230, 120, MemoryStep.None)]
-    // What lives is too much to stop everything for.
+    // The live heap is too large for a blocking collection.
     [InlineData(24, 100, 30, 500, 300, MemoryStep.Background)]
-    // Least of all where a flood has left much besides: that is collected, and nothing else would do it.
+    // The collection stays in the background even if a burst has left much garbage.
     [InlineData(24, 100, 30, 900, 300, MemoryStep.Background)]
     [InlineData(1, 1, 600, 900, 300, MemoryStep.Background)]
     [InlineData(100, 100, 30, 900, 300, MemoryStep.None)]
@@ -35,7 +35,9 @@ public class MemoryTrimmerTests
         int allocated, int peak, int seconds, int committed, int live, MemoryStep step) =>
         MemoryTrimmer.Decide(Reading(allocated, peak, seconds, committed, live, MemoryTrimmer.MinDelay)).ShouldBe(step);
 
-    /// <summary>As measured: 62 MB that are kept, 300 MB a second, and the heap is as large again half a minute after each collection.</summary>
+    /// <summary>
+    /// Uses measured values: 62 MB of live data, 300 MB allocated per second, and a heap that regrows within half a minute of each collection.
+    /// </summary>
     [Fact]
     public void A_node_that_is_busy_is_not_stopped_every_half_minute()
     {

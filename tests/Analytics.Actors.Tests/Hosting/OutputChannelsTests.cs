@@ -32,13 +32,13 @@ public class OutputChannelsTests
         lanes.Send(new SendOutputs(shard, epoch, [Entry(refused, 4, "first")]));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 4 });
 
-        // In its batch, and then alone.
+        // The broker rejects the output first in its batch and then alone.
         broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidRecord, BrokerError.InvalidRecord);
         lanes.Send(new SendOutputs(shard, epoch, [Entry(refused, 5, "not for this topic"), Entry(refused, 6, "next")]));
         var told = (OutputRefused)await reports.WaitFor(report => report is OutputRefused);
         (told.Destination, told.Sequence).ShouldBe((refused, 5));
         told.Reason.ShouldContain("InvalidRecord");
-        // What is behind it waits, and nobody else does.
+        // Later outputs for this partition wait, but other partitions continue.
         lanes.Send(new SendOutputs(shard, epoch, [Entry(other, 0, "elsewhere")]));
         await reports.WaitFor(report => report is OutputsSent sent && sent.Destination == other);
         lanes.Release(new ReleaseOutputs(shard, epoch, refused));
@@ -155,7 +155,7 @@ public class OutputChannelsTests
         private readonly EventLog<NodeMessage> reports = new();
         private readonly OutputChannels lanes;
 
-        /// <param name="learnt">Asked whenever a producer is made.</param>
+        /// <param name="learnt">Is called for the topic list whenever a producer is created.</param>
         public Setup(IReadOnlyDictionary<string, int> topics, Func<IReadOnlyCollection<string>>? learnt = null)
         {
             broker = EmbeddedBroker.Start(topics: topics);
@@ -167,7 +167,7 @@ public class OutputChannelsTests
             }, TimeProvider.System);
         }
 
-        /// <summary>Of the producers that are made from here on.</summary>
+        /// <summary>The options for producers that are created later.</summary>
         public ConcurrentDictionary<string, string> ProducerOptions { get; } = [];
 
         public void Deconstruct(

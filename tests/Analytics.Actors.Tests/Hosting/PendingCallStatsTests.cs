@@ -54,7 +54,7 @@ public class PendingCallStatsTests
         hour.Take(begin + 600_000).ShouldBe([first, second]);
         hour.Take(begin + 3_599_999).ShouldBe([first, second]);
         hour.Take(begin + 3_600_000).ShouldBe([second]);
-        // Its place is taken by the step an hour later.
+        // The step one hour later reuses the slot of the first step.
         hour.Fetched(begin + 3_600_000, 3);
         hour.Take(begin + 3_600_000).ShouldBe([second, new ActivityBucket(begin + 3_600_000, 3, 0, 0, 0, 0, 0, 0)]);
     }
@@ -65,12 +65,12 @@ public class PendingCallStatsTests
         var hour = new RecentActivity();
         var begin = StartMs / RecentActivity.StepMs * RecentActivity.StepMs;
         hour.SilentSince(begin).ShouldBeNull("nothing has ever come");
-        // Every two minutes: then three of them without a record are no sign yet.
+        // With a record every two minutes, three intervals without one are not yet reported.
         for (var minute = 0; minute < 12; minute += 2) hour.Fetched(begin + minute * 60_000, 1);
         var lastMs = begin + 10 * 60_000 + RecentActivity.StepMs;
         hour.SilentSince(lastMs + 5 * 60_000).ShouldBeNull();
         hour.SilentSince(lastMs + 7 * 60_000).ShouldBe(lastMs);
-        // A record ends it.
+        // A new record ends the silence.
         hour.Fetched(lastMs + 7 * 60_000, 1);
         hour.SilentSince(lastMs + 8 * 60_000).ShouldBeNull();
     }

@@ -31,7 +31,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
     public async Task A_partition_that_is_read_anew_is_read_on_though_its_old_reader_misses_a_schema()
     {
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
-        // They arrive together and have no room in one buffer: the second comes to whoever the first came to.
+        // The records arrive together but do not fit into one buffer, so the second run goes to the same reader as the first.
         var half = new byte[600_000];
         half.AsSpan().Fill((byte)' ');
         await SendAsync(partition, 2, half, FakeSchemaRegistry.Prefixed(7, half));
@@ -57,7 +57,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         var schema = 0;
         for (var number = 0; number < Partitions; number++)
         {
-            // One has so many that it goes to the consumer for backlogs, and comes back.
+            // One partition has enough records to move to the backlog consumer and back.
             var (count, together) = number == 0 ? (12_000, 1_000) : (60, 5);
             logs.Add((new TopicPartition(topic, number), count));
             await SendAsync(logs[^1].Partition, together, [.. Enumerable.Range(0, count).Select(_ =>
@@ -65,7 +65,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         }
 
         for (; schema > 0; schema--) registry.Schemas[schema] = new { schema = "{}", schemaType = "JSON" };
-        // Some are told only when the node asks again.
+        // The registry returns some schemas only after retries.
         var asked = new ConcurrentDictionary<int, int>();
         registry.IsUnavailable = schema => schema % 30 == 0 && asked.AddOrUpdate(schema, 1, (_, before) => before + 1) <= 2;
         await using var reader = new Reader(fixture.Options, registry, logs, (reader, place) =>
@@ -83,7 +83,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         await reader.ReadToEndAsync();
     }
 
-    // So many together in each batch, which a consumer gets whole.
+    // Sends the records in batches of the given size. A consumer receives each batch whole.
     private async Task SendAsync(TopicPartition partition, int together, params byte[][] values)
     {
         using var producer = new PartitionProducer(fixture.Options with
@@ -102,7 +102,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         public long End => end;
         public SourceOpening Opening { get; set; } = null!;
 
-        /// <summary>All before it has come.</summary>
+        /// <summary>The offset below which all records have arrived.</summary>
         public long Next { get; set; }
 
         /// <summary>The number of commands issued so far.</summary>
@@ -122,7 +122,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private long runs;
 
-        /// <param name="taken">Called after each run, may order something.</param>
+        /// <param name="taken">Is called after each run, and may issue commands.</param>
         public Reader(KafkaClientOptions options, FakeSchemaRegistry registry, List<(TopicPartition Partition, int Count)> logs, Action<Reader, PartitionProgress> taken)
         {
             this.taken = taken;
@@ -139,7 +139,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
             }
         }
 
-        /// <summary>Until everything has come that was ordered last, of every partition.</summary>
+        /// <summary>Waits until every partition has been read to its end after its last command.</summary>
         public async Task ReadToEndAsync()
         {
             for (long before = -1, now; before < (now = Volatile.Read(ref runs)); before = now)
@@ -151,7 +151,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
                 }
                 catch (TimeoutException)
                 {
-                    // Where something has come meanwhile the machine is busy.
+                    // Keep waiting if runs have arrived meanwhile, because the machine is only slow.
                 }
             }
 
@@ -167,14 +167,14 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         {
             place.Opening = new SourceOpening(place.Partition, 0, 0, 0, null, new SourceRules(place.Partition, 0, [new RulesFrom(0, 0)]))
             {
-                // Then nobody takes its records apart here.
+                // With a single reader, the consumer does not split the records.
                 Reader = new ShardId(0),
             };
             place.Next = from;
             consumers.Read(new ReadSource(place.Opening, FetchStream.Front, from));
         }
 
-        /// <summary>As it is done where another shard comes that is further behind.</summary>
+        /// <summary>Moves the read position, as happens when the node is assigned a shard that is further behind.</summary>
         public void ReadFrom(PartitionProgress place, long from) => consumers.Read(new ReadSource(place.Opening, FetchStream.Front, from));
 
         public void PauseForAWhile(PartitionProgress place)

@@ -21,10 +21,10 @@ public sealed class AccessTests : IDisposable
     private const string ClusterToken = "cluster-0123456789abcdef";
     private const string WrongToken = "wrong-0123456789abcdef";
 
-    // They tell a status, or are the same in every installation.
+    // These routes report only a status or serve static content.
     private static readonly string[] OpenRoutes = ["/", "/dashboard.css", "/health/live", "/health/ready"];
 
-    // They only look, at something that is too long for a query.
+    // These routes only read, but their input is too long for a query string.
     private static readonly string[] ReadByPost = ["/api/v1/config/plan"];
 
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("access-");
@@ -90,7 +90,7 @@ public sealed class AccessTests : IDisposable
                     refused.Add(body);
                 }
 
-                // The other method, and what is not there, are told only to those who may read.
+                // Only callers with read access learn that a method or path does not exist.
                 using var other = await SendAsync(http, node.Server.Address!, method == "GET" ? "DELETE" : "GET", path == "/" ? "/nothing" : path, "{}");
                 if (right is null) other.StatusCode.ShouldBe(refusal, what);
             }
@@ -99,7 +99,7 @@ public sealed class AccessTests : IDisposable
             metrics.StatusCode.ShouldBe(right is null ? refusal : HttpStatusCode.OK, $"metrics by {name}");
         }
 
-        // One sentence for each case, whatever was asked for; nothing of what was sent, nor of the node.
+        // Each case has one fixed message, which reveals nothing about the request or the node.
         refused.Distinct().ShouldBe(
         [
             """{"error":"Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate."}""",
@@ -128,12 +128,12 @@ public sealed class AccessTests : IDisposable
         using var good = authority.Client("steerer");
         using var known = authority.Http(good);
         (await known.GetAsync(new Uri(node.Server.Address!, "/health"))).StatusCode.ShouldBe(HttpStatusCode.OK);
-        // Without TLS nothing is said at all.
+        // A request without TLS gets no response.
         using var plain = new HttpClient();
         await Should.ThrowAsync<HttpRequestException>(() => plain.GetAsync(new Uri($"http://{node.Server.Address!.Authority}/health/live")));
     }
 
-    /// <summary>Whoever shows one could make a node call anywhere.</summary>
+    /// <summary>Otherwise any client could make a node connect to an arbitrary address.</summary>
     [Fact]
     public async Task Nobody_asks_the_network_for_the_issuer_of_a_clients_certificate()
     {
@@ -217,7 +217,7 @@ public sealed class AccessTests : IDisposable
         (await PostAsync("application/x-www-form-urlencoded")).ShouldBe(HttpStatusCode.UnsupportedMediaType);
         (await PostAsync("application/json", "http://example.org")).ShouldBe(HttpStatusCode.Forbidden);
         (await PostAsync("application/json", "null")).ShouldBe(HttpStatusCode.Forbidden);
-        // A name of another site that leads to this machine.
+        // DNS rebinding: another site's name resolves to this machine.
         (await PostAsync("application/json", "http://example.org", "example.org")).ShouldBe(HttpStatusCode.Forbidden);
         using var rebound = new HttpRequestMessage(HttpMethod.Get,
             new Uri(node.Server.Address!, "/health")) { Headers = { Host = $"example.org:{node.Server.Address!.Port}" } };
@@ -289,7 +289,7 @@ public sealed class AccessTests : IDisposable
 
     private NodeOptions Options(AccessOptions access) => LiveNode.Options("127.0.0.1:9", folder.FullName) with { Access = access };
 
-    /// <summary>A node that has not begun to work: what it answers to those who may ask is that it is starting.</summary>
+    /// <summary>Starts only the node's server, so authorized callers get the response that the node is starting.</summary>
     private Task<LiveNode> StartAsync(AccessOptions access) => LiveNode.ListeningAsync(folder.FullName, access);
 
     private static Task<HttpResponseMessage> SendAsync(HttpClient http, Uri address, string method, string path, string body)

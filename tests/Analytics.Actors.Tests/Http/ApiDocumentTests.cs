@@ -49,7 +49,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
         };
 
         List<string> wrong = [];
-        // Orders come last, and those that end the node behind the others.
+        // Run the commands after the queries, and the commands that stop the node last.
         foreach (var (method, path, _) in api.Operations.OrderBy(operation => operation.Method == "GET" ? 0 : operation.Path.Contains("/cluster/") ? 2 : 1))
         {
             // This node keeps no history. HistoryCommandTests validates that response.

@@ -42,7 +42,7 @@ public sealed class Browser : IAsyncLifetime
 
     internal async Task<BrowserPage> OpenAsync(Uri address, string page, int width = 1_400, string scheme = "light")
     {
-        // A context of its own: nothing that another test has stored.
+        // A separate browser context isolates the storage of each test.
         var context = await browser.CreateBrowserContextAsync();
         var shown = await context.NewPageAsync();
         shown.DefaultTimeout = shown.DefaultNavigationTimeout = TimeoutMs;
@@ -83,7 +83,7 @@ internal sealed class BrowserPage : IAsyncDisposable
 
     public IPage Page { get; }
 
-    /// <summary>Errors of its scripts and of its policy, dialogs, and whatever it asked elsewhere than at its node.</summary>
+    /// <summary>Script errors, policy violations, dialogs, and requests to any address other than the node.</summary>
     public IReadOnlyList<string> Errors
     {
         get

@@ -43,11 +43,11 @@ public sealed class ClusterNodeTests : IDisposable
             released.Node.ShouldBe("node-1");
             released.DurationMs.ShouldNotBeNull();
             var taken = events.Last(happened => happened.Kind == "takenOver" && happened.Shard?.Value == shard);
-            // Each node writes its own events: which of the two comes first in the store says nothing.
+            // Each node writes its own events, so their order in the store is not defined.
             (taken.Node, taken.DurationMs is not null).ShouldBe(("node-2", true));
         }
 
-        // On a machine that is very busy one may be silent for a while, and come back.
+        // On a very busy machine, a node may miss heartbeats and rejoin.
         events.Count(happened => happened.Kind == "joined" && !happened.Detail.StartsWith("rejoined after", StringComparison.Ordinal))
             .ShouldBe(2, string.Join("; ", events));
         (await two.ScrapeAsync()).Value("data_analysis_shard_move_seconds_count", "kind", "takeover").ShouldBe(moved.Count);
@@ -162,7 +162,7 @@ public sealed class ClusterNodeTests : IDisposable
             await node.ReadAsync("/api/v1/counters?scope=node");
         }
 
-        // Without the role api a node answers for itself, to those who ask for that.
+        // A node without the api role serves only requests with scope=node.
         var (status, refusal) = await shards.GetAsync("/api/v1/shards");
         status.ShouldBe(HttpStatusCode.NotFound);
         refusal["error"]!.GetValue<string>().ShouldStartWith("Node shards does not have the \"api\" role. Send the request to ");
@@ -207,7 +207,7 @@ public sealed class ClusterNodeTests : IDisposable
         }
         catch (TimeoutException late)
         {
-            // Where a shard is, and why not here, the others know.
+            // The logs of the other nodes show where a missing shard is and why.
             throw new TimeoutException(
                 $"{late.Message}\n{string.Join('\n', nodes.Select(one => $"{one.Host.Options.NodeId}:\n{string.Join('\n', one.Log.All)}"))}", late);
         }

@@ -87,7 +87,7 @@ public sealed class ClusterResponseTests : IDisposable
         await WithoutTheOtherAsync(first, second, ownerOf);
     }
 
-    /// <summary>Both say the same of everything; returns the node of each station.</summary>
+    /// <summary>Checks that both nodes return the same view. Returns the node of each station.</summary>
     private static async Task<IReadOnlyDictionary<string, string>> SamePictureAsync(LiveNode[] nodes)
     {
         Dictionary<string, string> ownerOf = [];
@@ -112,7 +112,7 @@ public sealed class ClusterResponseTests : IDisposable
                 var shown = await node.ReadAsync($"/api/v1/stations/{station}");
                 ((string)shown["node"]!, shown["stale"]).ShouldBe((ownerOf[station], null), station);
                 shown["windows"]!["METERS"]!["input"]!["value"]!.ToJsonString().ShouldBe("1");
-                // A letter too many: whichever node has it or would have it.
+                // An id with an extra character gets a suggestion, whichever node owns either id.
                 ((string?)(await node.ReadAsync($"/api/v1/stations/{station}x/why"))["near"]).ShouldBe(station);
                 var why = await node.ReadAsync($"/api/v1/stations/{station}/why");
                 ((string)why["node"]!, (string)why["modules"]![0]!["state"]!).ShouldBe((ownerOf[station], "answers"));
@@ -165,7 +165,7 @@ public sealed class ClusterResponseTests : IDisposable
 
     private static async Task SteerAsync(LiveNode node, IReadOnlyDictionary<string, string> ownerOf)
     {
-        // A station, and letters, of the other node's shards.
+        // The station and some of the dead letters belong to the other node's shards.
         var station = ownerOf.First(pair => pair.Value == "node-2").Key;
         var (status, answer) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = station, ["by"] = "anna" });
         (status, (string)answer["node"]!, (string)answer["by"]!).ShouldBe((HttpStatusCode.OK, "node-2", "anna (ops)"), answer.ToJsonString());
@@ -179,7 +179,7 @@ public sealed class ClusterResponseTests : IDisposable
             (await PostAsync(node, $"/api/v1/cluster/{order}", new JsonObject { ["node"] = "node-3", ["by"] = "anna" })).Status.ShouldBe(
                 HttpStatusCode.NotFound);
 
-        // Refused orders are recorded too, and each once, whoever carried it out.
+        // Rejected commands are recorded too. Each command is recorded once, whichever node executed it.
         (status, _) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = "nobody", ["by"] = "anna\n{\"by\":1}" });
         status.ShouldBe(HttpStatusCode.BadRequest);
         await node.WaitUntilAsync("five events", async () => (await SteeredAsync(node)).Count >= 5);
@@ -190,7 +190,7 @@ public sealed class ClusterResponseTests : IDisposable
         ((string)steered[4]["detail"]!).ShouldEndWith(": 400");
         node.Log.Of("Steered")[0].ShouldBe($$"""Steered: anna (ops) requested the administrative command POST /api/v1/station/pause {"id":"{{station}}"}""");
 
-        // The other node gets the name with the proven one behind it, which may be longer than what anybody may say himself.
+        // The forwarded name includes the authenticated name, so it may exceed the length limit for callers.
         var by = new string('a', 200);
         (status, answer) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = station, ["by"] = by });
         (status, (string)answer["by"]!).ShouldBe((HttpStatusCode.OK, $"{by} (ops)"), answer.ToJsonString());
@@ -198,7 +198,7 @@ public sealed class ClusterResponseTests : IDisposable
 
     private static async Task WithoutTheOtherAsync(LiveNode node, LiveNode other, IReadOnlyDictionary<string, string> ownerOf)
     {
-        // Its API is gone; it still owns its shards and is heard of in the store.
+        // The other node's API stops, but the node still owns its shards and sends heartbeats to the store.
         await other.Server.StopAsync();
         using var answer = await node.Http.GetAsync(new Uri(node.Server.Address!, "/api/v1/stations"));
         answer.Headers.GetValues(ClusterRoutes.UnreachableHeader).ShouldBe(["node-2"]);
@@ -217,7 +217,7 @@ public sealed class ClusterResponseTests : IDisposable
         var why = await node.ReadAsync($"/api/v1/stations/{station}/why");
         ((string)why["summary"]!, (bool)why["known"]!, (string)why["node"]!)
             .ShouldBe(("Node node-2, which owns the station's shard, is unreachable.", true, "node-1"));
-        // One that may have come to node-2 just now is none of which nobody has heard.
+        // An unknown station may have just arrived at node-2, so the summary reports the unreachable node.
         var strange = Enumerable.Range(0, 100).Select(number => $"strange-{number}")
             .First(id => node.Host.Options.ShardOf(id) == node.Host.Options.ShardOf(station));
         why = await node.ReadAsync($"/api/v1/stations/{strange}/why");
@@ -239,7 +239,7 @@ public sealed class ClusterResponseTests : IDisposable
         (status, (string)refused["error"]!).ShouldSatisfyAllConditions(told => told.status.ShouldBe(HttpStatusCode.ServiceUnavailable),
             told => told.Item2.ShouldContain("is owned by node-2, which is not responding"));
 
-        // The verbs say it beside what they show.
+        // Commands print a warning in addition to their output.
         using var error = new StringWriter();
         using var http = NodeClient.Connect(node.Address, ReadToken, null, null, null, Waiting.Timeout);
         (await new NodeClient(http, error).GetAsync("/api/v1/shards", default)).ShouldNotBeNull();

@@ -56,7 +56,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         }
 
         await ComeToAsync(50);
-        // A topic and a module more, and a longer window.
+        // Add a topic and a module, and lengthen the window.
         var added = await ApplyAsync(one, Text("stationId", window: 5, hasExtra: true), two);
         added.ShouldContain("topic B: added");
         added.ShouldContain("module extra: added");
@@ -65,7 +65,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         await one.WaitUntilAsync("a record of the new topic is applied", async () => await AppliedAsync(one, "B") + await AppliedAsync(two, "B") == 1);
         await ComeToAsync(50);
 
-        // Refused: all stays as it was.
+        // Rejected changes have no effect.
         foreach (var (wrong, why) in new[] { (Text("stationId", 5, true, scope: "global"), "-> \"global\""), ("{ \"topics\": {} }", "modules"),
             (Text("stationId", 5, true, pool: "none"), "pool") })
         {
@@ -77,17 +77,17 @@ public sealed class ConfigurationNodeTests : IDisposable
         (await RunAsync(one, "plan", Text("stationId", 5, true))).Text.ShouldContain("No changes. The file is equivalent to version 2.");
         (one.Host.Running!.ConfigurationWatcher.RunningVersion, two.Host.Running!.ConfigurationWatcher.RunningVersion).ShouldBe((2, 2));
 
-        // Other stations, from an offset on in each partition; asked of the other node.
+        // Change the station id field through the other node. The change applies from an offset in each partition.
         var rerouted = await ApplyAsync(two, Text("otherId", 5, true), one);
         rerouted.ShouldContain("Routing rules that change at an offset: topic A");
         var froms = Enumerable.Range(0, LiveNode.Partitions).Select(partition => long.Parse(
             rerouted.Split('\n').Single(line => line.StartsWith($"A[{partition}]: Version 3 applies", StringComparison.Ordinal)).Split(' ')[^1].TrimEnd('.'),
             CultureInfo.InvariantCulture)).ToArray();
-        // What is granted is some seconds of the traffic that was measured, which a busy machine takes longer for.
+        // The switchover offsets lie several seconds of measured traffic ahead. Send at full speed, because a busy machine would take longer to reach them.
         Volatile.Write(ref hurryTo, LiveNode.Partitions * (froms.Max() + 25));
         await one.WaitUntilAsync("records beyond the change", () => Task.FromResult(Volatile.Read(ref sent) >= Volatile.Read(ref hurryTo)));
 
-        // The module goes.
+        // Remove the module.
         (await ApplyAsync(one, Text("otherId", 5, hasExtra: false), two)).ShouldContain("module extra: removed");
         await ComeToAsync(50);
         await ending.CancelAsync();
@@ -113,7 +113,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
         uploads.Max(upload => upload["stations"]![0]!["entries"]!.GetValue<int>()).ShouldBe(5, "the longer window is filled");
         second.ShouldNotBeEmpty();
-        // Calls that run while records come to be taken apart otherwise begin anew; their results count once all the same.
+        // Calls that run during a routing change are restarted, but their results count only once.
         second.Count.ShouldBeLessThan(second.Distinct().Count() + 40);
         (await one.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("healthy");
         var shown = (await RunAsync(one, "show")).Text;
@@ -183,7 +183,7 @@ public sealed class ConfigurationNodeTests : IDisposable
             said.ShouldContain("Nothing was changed. Version 1 remains active.");
         }
 
-        // Somebody else has applied it, to whom the topic was there.
+        // Simulate another client that applied the version while the topic existed.
         await using (var store = new SqliteCheckpointStore(Path.Combine(folder.FullName, "node.db")))
         {
             await store.OpenAsync(LiveNode.Group, LiveNode.Shards, CancellationToken.None);
@@ -203,7 +203,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         (await node.ReadAsync("/health"))["problems"]!.AsArray().ShouldHaveSingleItem()!.GetValue<string>()
             .ShouldStartWith($"Results of module extra are on hold while other processing continues: Topic {Extra} does not exist");
 
-        // They go on with the topic, whatever keeps a version that came since from being taken up.
+        // The results resume when the topic exists, even if a later version cannot be loaded.
         node.OnReload = _ => throw new TopicException("Topic X is missing and cannot be created");
         (await node.Host.Running!.Admin.Configurations.ApplyAsync(Text("stationId", 3, hasExtra: true), null, "a test", "", CancellationToken.None)).Version.ShouldBe(3);
         await node.WaitUntilAsync("the node tells why", () => Task.FromResult(node.Host.Running!.ConfigurationWatcher.Problem is not null));
@@ -275,7 +275,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     private static TestModule Module(string name, Action<long>? called = null) => new(name, (input, _) =>
     {
-        // One entry alone is no list.
+        // A single entry is not a list.
         var held = input.GetElement("n");
         var numbers = (held.ValueKind == JsonValueKind.Array ? held.EnumerateArray().ToList() : [held]).ConvertAll(number => number.GetInt64());
         called?.Invoke(numbers[^1]);

@@ -10,7 +10,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 {
     private static readonly string Odd = Uri.EscapeDataString(LiveNodeFixture.Odd);
 
-    /// <summary>Every page, and a text that only its data can have put there.</summary>
+    /// <summary>Each page, with a text that appears only if the page has loaded its data.</summary>
     public static TheoryData<string, string> Pages => new()
     {
         { "", "load_prediction" },
@@ -60,7 +60,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         shown.Page.Url.ShouldContain("#/dead-letters/");
     }
 
-    /// <summary>Ids and texts come from records that anybody may have written.</summary>
+    /// <summary>Ids and texts come from untrusted records.</summary>
     [BrowserFact]
     public async Task What_looks_like_markup_stays_text_and_an_order_asks_once_and_is_carried_out()
     {

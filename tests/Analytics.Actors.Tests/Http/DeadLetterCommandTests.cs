@@ -27,14 +27,14 @@ public sealed class DeadLetterCommandTests : IDisposable
         await first.StartAsync();
         await first.WaitReadyAsync();
         await using var platform = new Platform(broker, strict);
-        // Enough stations for every shard.
+        // Use enough stations to cover every shard.
         var stations = Enumerable.Range(1, 12).Select(number => $"S{number}").ToList();
         foreach (var station in stations)
             await platform.SendAsync("METERS", $$"""[{"stationId":"{{station}}","value":"a"},{"stationId":"{{station}}","value":"b"}]""");
         await platform.SendAsync("METERS", "{ no JSON \u001b[2J");
         await first.WaitUntilAsync("25 letters", async () => (await first.ReadAsync("/api/v1/dead-letters")).AsArray().Count == 25);
 
-        // Lists, filters, one letter.
+        // List, filter and show dead letters.
         var (code, output, _) = await Run(first, "list", "--reason", "not-json");
         code.ShouldBe(CommandRoot.Done);
         output.ShouldContain("not-json");
@@ -56,7 +56,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         error.ShouldMatch("was already discarded at .* by anna");
         error.ShouldContain("3-9999: The dead letter does not exist");
 
-        // The pipeline is mended, for all nodes; a second one gets some of the shards.
+        // Fix the pipeline for all nodes, and start a second node that takes some of the shards.
         var mended = Pipeline("any");
         using var apply = new StringContent(new JsonObject { ["text"] = mended.Text, ["by"] = "anna" }.ToJsonString(), Encoding.UTF8, "application/json");
         using var applied = await first.Http.PostAsync(new Uri(first.Server.Address!, "/api/v1/config/apply"), apply);
@@ -66,7 +66,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         await second.WaitUntilAsync("shards on both", async () => await Running(second) is > 0 and < LiveNode.Shards && await Running(first) is > 0);
         await second.WaitReadyAsync();
         var theirs = (await first.ReadAsync("/api/v1/cluster?scope=node"))["nodes"]![0]!["shards"]!.AsArray().Select(shard => (int)shard!).ToList();
-        // An order for a letter of the other node's shards is passed on to it.
+        // A command for a dead letter in the other node's shards is forwarded to that node.
         (code, _, error) = await Run(second, "replay", $"{theirs[0]}-9999");
         code.ShouldBe(CommandRoot.Failed);
         error.ShouldContain("The dead letter does not exist");
@@ -137,7 +137,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         await Refuses("such as 3-17", "list", "--after", "7");
         await Refuses("by: must be", "discard", "1-1", "--by", "");
         await Refuses("topic: contains invalid characters", "discard", "--topic", "a\u0000");
-        // These the verbs refuse before they ask.
+        // The commands reject these cases locally, so send them directly to the API.
         (await node.GetAsync("/api/v1/dead-letters?state=dead")).Body["error"]!.ToString().ShouldContain("must be open, replayed, discarded or all");
         (await Order("""{"by":"anna"}""")).ShouldContain("Select dead letters");
         (await Order("""{"by":"anna","ids":["1-1"],"topic":"METERS"}""")).ShouldContain("ids: cannot be combined with a filter");

@@ -160,7 +160,7 @@ public sealed class EngineTests : IDisposable
         await RefusedAsync(engine, new AnalyzeRequest { Module = "m", DataJson = """{"value":1}""" }, StatusCode.Unauthenticated, "");
         var headers = new Metadata { { "authorization", "Bearer 0123456789abcdef0123456789abcdef" } };
         (await engine.AnalyzeAsync(new AnalyzeRequest { Module = "m", DataJson = """{"value":1}""" }, headers)).Outcome.ShouldBe(Outcome.Result);
-        // Load balancers have none.
+        // The health check needs no token, because load balancers have none.
         (await new Grpc.Health.V1.Health.HealthClient(channel).CheckAsync(new Grpc.Health.V1.HealthCheckRequest())).ShouldNotBeNull();
     }
 

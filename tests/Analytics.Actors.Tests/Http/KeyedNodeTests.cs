@@ -30,7 +30,7 @@ public sealed class KeyedNodeTests : IDisposable
             await node.WaitReadyAsync();
             await using var platform = new Platform(broker, pipeline);
             for (var number = 0; number < 20; number++) await SendAsync(platform, number, ShardOf(number));
-            // Three that a producer with another partitioner wrote, one under a key that is no station, and one that is no JSON.
+            // Send three records as another partitioner would, one with a key that is not a station, and one that is not JSON.
             for (var number = 0; number < 3; number++) await SendAsync(platform, number, (ShardOf(number) + 1) % LiveNode.Shards);
             await platform.SendAsync(Meter, Value(7), ShardOf(7), "gun-1");
             await platform.SendAsync(Meter, "{ this is not JSON", 2, "S7");
@@ -66,7 +66,7 @@ public sealed class KeyedNodeTests : IDisposable
         await ExpectMarksAsync(second, 25);
         (await second.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("healthy");
 
-        // Set back, its records count again, on purpose, also those that other shards apply.
+        // After a rewind, the partition's records are deliberately applied again, including those for other shards.
         var of1 = (await SourcesAsync(second))[1]["end"]!.GetValue<long>();
         (await SetAsync(second, "earliest", 1)).Status.ShouldBe(HttpStatusCode.OK);
         await second.WaitAppliedAsync(Meter, 1 + of1);
@@ -133,7 +133,7 @@ public sealed class KeyedNodeTests : IDisposable
     public async Task A_topic_made_anew_is_read_from_its_first_record(string policy)
     {
         var chosen = Pipeline(policy);
-        // The internal logs are made anew with it, and are to go on.
+        // The internal topics are re-created with the broker, and must continue to be read.
         LiveNode New(EmbeddedBroker broker) => new(
             LiveNode.Options(broker.BootstrapServers, folder.FullName) with { InternalOutOfRange = new(StartKind.Earliest) }, chosen, Module);
         using (var broker = LiveNode.StartBroker(chosen))
@@ -190,7 +190,7 @@ public sealed class KeyedNodeTests : IDisposable
         await SendAsync(platform, 3, ShardOf(3));
         await node.WaitAppliedAsync(Meter, 3);
 
-        // Whoever asks first is refused, also where the topic is away in between.
+        // An apply through the admin API is rejected up front, even if an intermediate version removed the topic.
         await store.ApplyConfigurationAsync(
             new ConfigurationChange(3, Text("stop", """ "keyed": false """).Replace("METER", "LATER", StringComparison.Ordinal), "test", 0, "", Reroutes: true),
             default);

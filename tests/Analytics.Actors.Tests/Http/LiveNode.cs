@@ -31,7 +31,7 @@ internal sealed class LiveNode : IAsyncDisposable
     public const int Partitions = 2;
     public const string Group = "live";
 
-    /// <summary>One topic, and a module that reads it.</summary>
+    /// <summary>A pipeline with one topic and one module that reads it.</summary>
     public static readonly PipelineConfiguration Meters = PipelineFiles.Valid(SmallPipelines.Build(
         """ "METERS": { "envelope": "list", "window": 9, "fields": [{ "from": "value", "type": "number" }] } """, """ "m": { "topics": ["METERS"] } """));
 
@@ -48,7 +48,7 @@ internal sealed class LiveNode : IAsyncDisposable
     {
     }
 
-    /// <param name="configure">Changes the node's parts after <see cref="TestTimeouts"/> has been applied, for example to control a clock.</param>
+    /// <param name="configure">Changes the node's dependencies after <see cref="TestTimeouts"/> has been applied, for example to control a clock.</param>
     public LiveNode(NodeOptions options, PipelineConfiguration pipeline, Func<NodeDependencies, NodeDependencies> configure, params IModule[] modules)
     {
         logging = LoggerFactory.Create(builder => builder.AddProvider(Log));
@@ -76,11 +76,11 @@ internal sealed class LiveNode : IAsyncDisposable
     /// <summary>Called when the node loads a pipeline. An exception from the callback fails the load.</summary>
     public Action<PipelineConfiguration>? OnReload { get; set; }
 
-    /// <summary>What it has logged, from Information on.</summary>
+    /// <summary>The node's log entries at level Information and above.</summary>
     public LogLines Log { get; } = new();
     public HttpClient Http { get; } = new() { Timeout = Waiting.Timeout };
 
-    /// <summary>host:port, as verbs take it.</summary>
+    /// <summary>The address as host:port, which is the format that commands accept.</summary>
     public string Address => Server.Address!.Authority;
 
     public static NodeOptions Options(string brokers, string folder) => new()
@@ -99,7 +99,7 @@ internal sealed class LiveNode : IAsyncDisposable
         StopDeadline = Waiting.Timeout,
     };
 
-    /// <summary>The shipped topics, or some of them, with modules of the test.</summary>
+    /// <summary>Returns a pipeline with all or some of the shipped topics, and the test's modules.</summary>
     public static PipelineConfiguration Pipeline(string modules, IReadOnlyCollection<string>? topics = null, string outOfRange = "stop")
     {
         var json = PipelineFiles.DefaultJson();
@@ -121,7 +121,7 @@ internal sealed class LiveNode : IAsyncDisposable
         return EmbeddedBroker.Start(topics: topics);
     }
 
-    /// <summary>One that listens and never starts: enough to see whom it answers.</summary>
+    /// <summary>Starts only a node's server, which is enough to test authorization.</summary>
     public static async Task<LiveNode> ListeningAsync(string folder, AccessOptions access)
     {
         var node = new LiveNode(Options("127.0.0.1:9", folder) with { Access = access }, Meters);
@@ -144,7 +144,7 @@ internal sealed class LiveNode : IAsyncDisposable
         return (answer.StatusCode, JsonNode.Parse(await answer.Content.ReadAsStringAsync())!);
     }
 
-    /// <summary>An answer that must be 200.</summary>
+    /// <summary>Returns the body of a response, and asserts that its status is 200.</summary>
     public async Task<JsonNode> ReadAsync(string path)
     {
         var (status, body) = await GetAsync(path);
@@ -155,7 +155,7 @@ internal sealed class LiveNode : IAsyncDisposable
     public async Task<ExpositionFormat> ScrapeAsync() =>
         ExpositionFormat.Parse(await Http.GetStringAsync(new Uri(Server.MetricsAddress!, "/metrics")));
 
-    /// <summary>Asks again until it is so; fails, with what was asked for, when patience ends.</summary>
+    /// <summary>Polls until the condition holds. On timeout, fails with the description and the node's health.</summary>
     public Task WaitUntilAsync(string what, Func<Task<bool>> isSo) => Waiting.UntilAsync(
         async () =>
         {
@@ -165,7 +165,7 @@ internal sealed class LiveNode : IAsyncDisposable
         },
         async () => $"{what}. Health: {(await GetAsync("/health")).Body}");
 
-    /// <summary>Until so many parts of a topic have been applied.</summary>
+    /// <summary>Waits until this many station events of a topic have been applied.</summary>
     public Task WaitAppliedAsync(string topic, long parts) => WaitUntilAsync(
         $"{parts} parts of {topic} applied", async () => (await ReadAsync("/api/v1/counters"))["parts_applied"]![topic]?.GetValue<long>() >= parts);
 
@@ -186,7 +186,7 @@ internal sealed class TestModule(string name, Func<ModuleInput, CancellationToke
 
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) => call(input, cancellation);
 
-    /// <summary>Tells how many guns and periods the input has, and the station's capacity.</summary>
+    /// <summary>Creates a module that returns the gun count, the period count and the station's capacity.</summary>
     public static TestModule Summary(string name) => new(name, (input, _) => ModuleResult.Write(writer =>
     {
         writer.WriteNumber("guns", input.GetElement("gunNo").GetArrayLength());
@@ -244,7 +244,7 @@ internal sealed class Platform : IAsyncDisposable
     public Task<long> SendCalendarAsync() =>
         SendAsync("SCHEDULE-ENVIRONMENT-CALENDAR", """{"calendar": [{"date": "2025-05-01", "isHoliday": 1, "isWeekend": 0}]}""");
 
-    /// <summary>The records of a topic, once there are so many.</summary>
+    /// <summary>Waits until a topic has at least this many records, and returns them.</summary>
     public async Task<IReadOnlyList<JsonNode>> ReadAsync(string topic, int count)
     {
         var records = await sink.Records.WaitUntil(all => all.Count(record => record.Partition.Topic == topic) >= count);

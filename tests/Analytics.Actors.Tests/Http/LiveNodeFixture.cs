@@ -14,7 +14,7 @@ public sealed class LiveNodeFixture : IAsyncLifetime
 {
     public const string Plain = "1234567890123456789";
 
-    /// <summary>Slashes, a space, a percent sign that looks like an escape, and letters that are not ASCII.</summary>
+    /// <summary>A station id with a slash, a space, a percent sign that looks like an escape, and non-ASCII characters.</summary>
     public const string Odd = "Süd/2 充电站 %2F?#";
 
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("http-test-");
@@ -37,7 +37,7 @@ public sealed class LiveNodeFixture : IAsyncLifetime
 
     internal LiveNode Node { get; private set; } = null!;
 
-    /// <summary>Answers of the server before its node was started, by path.</summary>
+    /// <summary>The server's responses before its node was started, by path.</summary>
     public Dictionary<string, (HttpStatusCode Status, JsonNode Body)> BeforeStart { get; } = [];
 
     /// <summary>The upload of both stations' load prediction.</summary>
@@ -64,7 +64,7 @@ public sealed class LiveNodeFixture : IAsyncLifetime
         await Node.WaitAppliedAsync("SCHEDULE-ENVIRONMENT-CALENDAR", LiveNode.Shards);
         await platform.SendParamAsync(Plain, Odd);
         await platform.SendAsync("SCHEDULE-STATION-PARAM", "{ this is not JSON", partition: 1);
-        // Both stations' guidance without a prediction, and the dead letter.
+        // Wait for the guidance of both stations, which has no prediction yet, and for the dead letter.
         await platform.ReadAsync("MODULE-OUTPUT-STATION_GUIDANCE", 1);
         await platform.ReadAsync($"{LiveNode.Group}.dead-letters", 1);
         RealtimeOffset = await platform.SendRealtimeAsync(Plain, Odd);

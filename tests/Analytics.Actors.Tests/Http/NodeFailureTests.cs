@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Http;
 /// <summary>Tests how a node reports failures, and that stopping the node loses nothing. Each test has its own node.</summary>
 public sealed class NodeFailureTests : IDisposable
 {
-    // For servers whose node is never started.
+    // The broker address for servers whose node is never started.
     private const string NoBroker = "127.0.0.1:9";
 
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("http-trouble-");
@@ -30,7 +30,7 @@ public sealed class NodeFailureTests : IDisposable
         using var broker = LiveNode.StartBroker(pipeline);
         await using var node = new LiveNode(
             broker, folder.FullName, pipeline,
-            // Deaf to its cancellation, as synchronous code is.
+            // This module ignores cancellation, as synchronous code often does.
             new TestModule("load_prediction", (_, _) =>
             {
                 released.Wait(CancellationToken.None);
@@ -112,7 +112,7 @@ public sealed class NodeFailureTests : IDisposable
                 .ShouldBe(1, "the last numbers stay readable");
         }
 
-        // Sent while nobody runs.
+        // Send a record while no node is running.
         var offset = await platform.SendRealtimeAsync("1", "2");
         await using var second = new LiveNode(broker, folder.FullName, pipeline, TestModule.Summary("load_prediction"));
         await second.StartAsync();
@@ -201,7 +201,7 @@ public sealed class NodeFailureTests : IDisposable
     public async Task Of_all_that_want_one_port_at_once_and_would_take_any_one_gets_it_and_all_listen(string host)
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"] } }""");
-        // Bound, so that the system gives the port to nobody else; not listening, so that it can be had by its number.
+        // Binding keeps the system from assigning the port elsewhere. The socket does not listen, so a server can still bind the port explicitly.
         using var kept = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         kept.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var wanted = new EndpointOptions(host, ((IPEndPoint)kept.LocalEndPoint!).Port, OrAnyPort: true);
@@ -221,7 +221,7 @@ public sealed class NodeFailureTests : IDisposable
     public async Task An_address_of_another_machine_is_refused_with_its_key()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"] } }""");
-        // Kept for documentation: no machine has it.
+        // This address is reserved for documentation, so no machine has it.
         await using var node = new LiveNode(LiveNode.Options(NoBroker, folder.FullName) with
         {
             Http = new EndpointOptions("192.0.2.1", 0),

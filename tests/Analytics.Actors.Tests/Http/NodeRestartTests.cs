@@ -38,7 +38,7 @@ public sealed class NodeRestartTests : IDisposable
         await node.WaitReadyAsync();
         await node.WaitUntilAsync("healthy", async () => (string)(await node.ReadAsync("/health"))["status"]! == "healthy");
 
-        // Nothing has to be sent for that to be seen.
+        // The node detects the outage without sending any record.
         broker.Down(1);
         await node.WaitUntilAsync("it says so while it runs, too",
             async () => Problems((await node.GetAsync("/health")).Body) is [var only] && only.StartsWith(wanted, StringComparison.Ordinal));

@@ -151,7 +151,8 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     public async Task Sources_positions_and_marks_say_how_far_everything_is()
     {
         var sources = (await node.ReadAsync("/api/v1/sources")).AsArray();
-        // All declared topics but those of nobody: the output of load_prediction, which guidance needs, does not come back.
+        // The node reads the declared source topics but no output topic. The output of load_prediction reaches station_guidance without being consumed
+        // again.
         var read = sources.Select(source => source!["topic"]!.GetValue<string>()).Distinct().ToList();
         read.ShouldContain("SCHEDULE-CAR-ORDER");
         read.ShouldNotContain(topic => topic.StartsWith("MODULE-OUTPUT"));
@@ -301,7 +302,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
         }
 
         texts.Count.ShouldBeGreaterThan(8);
-        // The only address is a name space, which is a name and fetched by nobody.
+        // The only URL is an XML namespace, which is never fetched.
         texts.Values.SelectMany(text => Address().Matches(text)).Select(address => address.Value).Distinct().ShouldBe(["http://www.w3.org/2000/svg"]);
 
         async Task<string> FileAsync(string name) => await node.Http.GetStringAsync(new Uri(node.Server.Address!, name));

@@ -15,19 +15,19 @@ internal sealed class OpenApiValidator
 
     public OpenApiValidator()
     {
-        // Clients must live with members that they do not know; the code may have none.
+        // Clients must tolerate unknown fields, but the node must not return any.
         Close(document);
         schemas = document["components"]!["schemas"]!.AsObject();
     }
 
-    /// <summary>Method, path and the right that is needed; null: none is.</summary>
+    /// <summary>The method, path and required right of each operation. The right is null if none is required.</summary>
     public IEnumerable<(string Method, string Path, string? Right)> Operations =>
         from path in document["paths"]!.AsObject()
         from operation in path.Value!.AsObject()
         let security = operation.Value!["security"] ?? document["security"]!
         select (operation.Key.ToUpperInvariant(), path.Key, security.AsArray().Count == 0 ? null : (string?)security[0]!["token"]![0]);
 
-    /// <summary>Examples of request bodies, each with its schema.</summary>
+    /// <summary>The example request bodies, each with its schema.</summary>
     public IEnumerable<(JsonNode Schema, JsonNode Example)> Examples =>
         from path in document["paths"]!.AsObject()
         from operation in path.Value!.AsObject()

@@ -77,7 +77,7 @@ public sealed class PositionNodeTests : IDisposable
         using var anew = LiveNode.StartBroker(pipeline);
         await using (var platform = new Platform(anew, pipeline))
         {
-            // More than before: only the record before the position tells that these are others.
+            // The new log is longer than the old one, so only the record before the position reveals that the topic was re-created.
             for (var station = 0; station < 25; station++) await platform.SendAsync(Meter, $$"""{"stationId": "S{{station}}", "meterPower": 2}""");
         }
 

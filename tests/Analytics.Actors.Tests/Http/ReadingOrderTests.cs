@@ -46,13 +46,13 @@ public sealed class ReadingOrderTests : IDisposable
         using var isOver = new ManualResetEventSlim(false);
         await HoldingAsync<NodeCore>(() => query => LoopQuery<NodeCore>.Post(loop, query), () =>
         {
-            // Both are taken from the mailbox at once.
+            // The loop takes this query and the record from the mailbox together.
             holding = LoopQuery<NodeCore>.Post(loop, _ =>
             {
                 isOver.Wait();
                 return 0;
             });
-            // What comes of it is a dead letter, and whatever would send that is closed by then.
+            // The record becomes a dead letter, and the producer for it is already closed by then.
             platform.SendAsync("B", "no JSON", 0, "S1").GetAwaiter().GetResult();
             SpinWait.SpinUntil(() => loop.Count > 1, Waiting.Timeout).ShouldBeTrue();
         });
@@ -65,7 +65,7 @@ public sealed class ReadingOrderTests : IDisposable
 
     private delegate Task<int> Asking<T>(Func<T, int> question);
 
-    // Holds a loop up while something is put into its mailbox.
+    // Blocks a loop while items are posted to its mailbox.
     private static async Task HoldingAsync<T>(Func<Asking<T>> loop, Action put)
     {
         using var held = new ManualResetEventSlim(false);

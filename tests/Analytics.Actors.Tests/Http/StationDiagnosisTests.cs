@@ -59,12 +59,12 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         State(why, "topics", "SCHEDULE-DEVICE-METER").ShouldBe("dead-letter");
         State(why, "modules", "advice").ShouldBe("misses");
 
-        // It is found from where one looks first, too.
+        // The cluster status, which operators check first, also reports the dead letter.
         (await CommandRun.AtAsync(node, "cluster", "status")).Lines.ShouldContain(line =>
             line.StartsWith("- node-1: Topic SCHEDULE-DEVICE-METER has dead letters for station dead one. Latest: wrong-type: ")
             && line.EndsWith("analytics station 'dead one' why"));
 
-        // Who asks for the station itself is told of them too.
+        // A request for the station itself also reports its dead letters.
         var (status, body) = await node.GetAsync("/api/v1/stations/dead%20one");
         status.ShouldBe(HttpStatusCode.NotFound);
         body["error"]!.ToString().ShouldStartWith(
@@ -84,7 +84,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         (await node.ReadAsync("/health"))["notes"]!.AsArray().ShouldContain(note => note!.ToString()
             == "Topic SCHEDULE-STATION-REALTIME-DATA has records that are too old for its window for station S1. "
             + "Latest: 1 record older than the ttl of 35d was skipped. Run: analytics station S1 why");
-        // One of today puts it right.
+        // A current record resolves the issue.
         await platform.SendRealtimeAsync("S1");
         await UntilAsync("S1", answer => State(answer, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "held" && State(answer, "modules", "peak") == "answers");
     }
@@ -177,7 +177,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await platform.SendRealtimeAsync("BER-01", "HAM-02", "MUC-03");
         await UntilAsync("BER-01", answer => State(answer, "modules", "peak") == "answers");
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Where(IsOfNew).ShouldBeEmpty("all are new in a cluster's first hour");
-        // The node starts again: what it finds in its database was there before.
+        // After a restart, the stations in the database are not new.
         await node.DisposeAsync();
         node = new LiveNode(broker, folder.FullName, pipeline, new TestModule("peak", (_, _) => ModuleResult.Nothing),
             new TestModule("advice", (_, _) => ModuleResult.Nothing));

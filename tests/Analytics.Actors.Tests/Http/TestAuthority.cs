@@ -27,26 +27,26 @@ internal sealed class TestAuthority : IDisposable
 
     public string Pem { get; }
 
-    /// <summary>Where its certificates say that it is to be found.</summary>
+    /// <summary>The issuer URL that the issued certificates contain.</summary>
     public string? FoundAt { get; init; }
 
-    /// <summary>A server's certificate for 127.0.0.1: its files.</summary>
+    /// <summary>Issues a server certificate for 127.0.0.1 and returns its files.</summary>
     public (string Certificate, string Key) Server() => Write("server", Issue("CN=node", ServerUse));
 
-    /// <summary>A client's certificate: its files.</summary>
+    /// <summary>Issues a client certificate and returns its files.</summary>
     public (string Certificate, string Key) ClientFiles(string name) => Write($"client-{name}", Client(name));
 
-    /// <param name="hours">For how long it is valid; a negative number: it has ended so long ago.</param>
+    /// <param name="hours">The remaining validity. A negative number creates a certificate that expired that long ago.</param>
     public X509Certificate2 Client(string name, double hours = 1) => Issue($"CN={name}, O=test", ClientUse, hours);
 
-    /// <summary>A client that believes servers of this authority.</summary>
+    /// <summary>Creates a client that trusts server certificates of this CA.</summary>
     public HttpClient Http(X509Certificate2? client = null)
     {
         var handler = new SocketsHttpHandler();
         handler.SslOptions.CertificateChainPolicy =
             new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         handler.SslOptions.CertificateChainPolicy.CustomTrustStore.Add(own);
-        // Offered whatever the server says of the authorities that it believes: a test of a wrong one needs it sent.
+        // Always send the certificate, whichever CAs the server trusts, so that tests can present an untrusted one.
         if (client is not null) handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(client, null, offline: true);
         return new HttpClient(handler);
     }
@@ -68,7 +68,7 @@ internal sealed class TestAuthority : IDisposable
         using var issued = request.Create(own, until.AddMinutes(-90) < own.NotBefore ? own.NotBefore : until.AddMinutes(-90),
             until > own.NotAfter ? own.NotAfter : until, RandomNumberGenerator.GetBytes(8));
         using var whole = issued.CopyWithPrivateKey(key);
-        // With a key that outlives this method.
+        // Reload the certificate so that its key outlives this method.
         return X509CertificateLoader.LoadPkcs12(whole.Export(X509ContentType.Pkcs12), null);
     }
 

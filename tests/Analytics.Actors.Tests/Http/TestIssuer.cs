@@ -30,14 +30,14 @@ internal sealed class TestIssuer : IDisposable
 
     public byte[] PublicBytes => key.ExportSubjectPublicKeyInfo();
 
-    /// <summary>The issuer's keys as it publishes them.</summary>
+    /// <summary>The issuer's published key set.</summary>
     public string Jwks => new JsonObject { ["keys"] = new JsonArray(PublicKey()) }.ToJsonString();
 
-    /// <summary>What a node is told to believe this issuer's tokens, by its key.</summary>
+    /// <summary>The node options that accept this issuer's tokens by its public key.</summary>
     public JwtOptions Options =>
         new(Name, Audience, new SecretText(PublicPem), null, JwtOptions.DefaultClaims, JwtOptions.DefaultRead, JwtOptions.DefaultAdmin);
 
-    /// <summary>The same by a file of its keys.</summary>
+    /// <summary>Returns node options that accept this issuer's tokens by a JWKS file.</summary>
     public JwtOptions WithFile()
     {
         var file = Path.Combine(folder, "jwks.json");
@@ -52,7 +52,7 @@ internal sealed class TestIssuer : IDisposable
         (key, keyId) = (RSA.Create(2048), "second");
     }
 
-    /// <summary>A token for an hour, which members change: null takes one away.</summary>
+    /// <summary>Creates a token that is valid for an hour. The given claims override the defaults, and a null value removes a claim.</summary>
     public string Token(string subject, string scope, params (string Name, JsonNode? Value)[] members)
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
@@ -66,11 +66,11 @@ internal sealed class TestIssuer : IDisposable
         return Sign("RS256", claims, text => key.SignData(text, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1));
     }
 
-    /// <summary>The claims of a good token, signed in another way.</summary>
+    /// <summary>Creates a token with valid claims and a different signature.</summary>
     public string Forged(string algorithm, Func<byte[], byte[]> sign) =>
         Sign(algorithm, JsonNode.Parse(Base64UrlEncoder.Decode(Token("eva", "analytics:steer").Split('.')[1]))!.AsObject(), sign);
 
-    /// <summary>Publishes the keys, or whatever the test wants, on a free port.</summary>
+    /// <summary>Serves the keys, or any other content, on a free port.</summary>
     public static async Task<(WebApplication Server, string Address)> PublishAsync(Func<string?> jwks)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

@@ -21,7 +21,7 @@ public sealed class UnitMismatchTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
         await using var platform = new Platform(broker, pipeline);
-        // A grid of 630 kW, and one hour in watts.
+        // The grid capacity is 630 kW, and the value of one hour is in watts.
         await platform.SendParamAsync("S1");
         await node.WaitAppliedAsync("SCHEDULE-STATION-PARAM", 1);
         var time = DateTimeOffset.UtcNow.ToString("O", CultureInfo.InvariantCulture);

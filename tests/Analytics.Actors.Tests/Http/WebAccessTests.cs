@@ -31,7 +31,7 @@ public sealed class WebAccessTests : IDisposable
     public async Task Pages_of_the_named_origins_may_ask_and_order_and_no_others(bool credentials)
     {
         await using var node = await StartAsync(Known with { Cors = new OriginOptions([Console], credentials) });
-        // The browser asks first, and shows nobody's token.
+        // The browser first sends a preflight request without a token.
         using (var asked = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Console, ("Access-Control-Request-Method", "POST"),
             ("Access-Control-Request-Headers", "authorization,content-type")))
         {
@@ -53,7 +53,7 @@ public sealed class WebAccessTests : IDisposable
             (looked.StatusCode, Header(looked, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.OK, allowed), origin);
             using var steered = await SendAsync(node, "POST", "/api/v1/positions", OpsToken, origin);
             (steered.StatusCode, Header(steered, "Access-Control-Allow-Origin")).ShouldBe((ordered, allowed), origin);
-            // So that a page can tell that it needs a token.
+            // The header lets a page detect that it needs a token.
             using var unknown = await SendAsync(node, "GET", "/api/v1", null, origin);
             (unknown.StatusCode, Header(unknown, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.Unauthorized, allowed), origin);
         }
@@ -136,7 +136,7 @@ public sealed class WebAccessTests : IDisposable
         await stream.WriteAsync(
             Encoding.ASCII.GetBytes(
                 $"POST {path} HTTP/1.1\r\nHost: {node.Address}\r\nAuthorization: Bearer {OpsToken}\r\nContent-Type: application/json\r\n{length}\r\n\r\n"));
-        // The first byte too many is the last one sent: what is left of the body never comes.
+        // The client stops after the first byte above the limit and never sends the rest of the body.
         if (!saysItsLength) await stream.WriteAsync(Encoding.ASCII.GetBytes($"{Most + 100:x}\r\n{new string(' ', Most + 1)}"));
         using var reader = new StreamReader(stream, Encoding.ASCII);
         (await reader.ReadLineAsync().WaitAsync(Waiting.Timeout)).ShouldBe("HTTP/1.1 413 Payload Too Large");

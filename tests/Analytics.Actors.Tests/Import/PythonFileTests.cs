@@ -176,7 +176,7 @@ public class PythonFileTests
             string.Concat(Enumerable.Range(0, 1_000).Select(depth => $"{new string(' ', depth)}if x:\n")),
             "A = 1\nB = [1, 2",
         ], isRun: false);
-        // Some versions of Python refuse the whole file, others its line.
+        // Some Python versions reject the whole file, and others reject only the line.
         foreach (var one in told) (one![0]!["problem"] ?? one[0]!["notes"]![0]![1])!.GetValue<string>().ShouldNotBeEmpty();
 
         var read = await ReadAsync(
@@ -192,7 +192,7 @@ public class PythonFileTests
         read[3].Unparsed.ShouldHaveSingleItem().Why.ShouldContain("the evaluation limit was reached");
     }
 
-    // A is the value, or unknown.
+    // Checks that A has the expected value. Null means that A is unknown.
     private static async Task AreKnownAsync(string before, (string Source, string? Expected)[] cases)
     {
         foreach (var ((source, expected), read) in cases.Zip(await ReadAsync(cases.Select(one => before + one.Source))))

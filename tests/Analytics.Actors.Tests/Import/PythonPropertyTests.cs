@@ -36,7 +36,7 @@ public class PythonPropertyTests
             }
         }
 
-        // A generator whose files all fail, or a reader that knows nothing, would show nothing.
+        // The test would prove nothing if all generated files failed or the reader knew no values.
         compared.ShouldBeGreaterThan(Count / 4);
         known.ShouldBeGreaterThan(compared);
     }
@@ -85,17 +85,17 @@ public class PythonPropertyTests
         }
         catch (Exception refused) when (refused is FormatException or NotReadableException)
         {
-            // It is refused with a reason.
+            // A rejection with a reason is acceptable.
         }
     }
 
-    // How many values were the same; one that something may change is not compared.
+    // Returns the number of equal values. A value that other code may change is not compared.
     private static int Compare(ImportSource read, string path, JsonNode? value, JsonNode? real, string where)
     {
         if (IsDoubtful(path)) return 0;
         if (value is JsonObject members && real is JsonObject others)
         {
-            // What Python cannot write as JSON, because it holds itself.
+            // Python cannot write this value as JSON, because it contains itself.
             if (others.ContainsKey("__other__")) return 0;
             Certain(members).ShouldBe(Certain(others), where);
             return members.Sum(member => Compare(read, $"{path}.{member.Key}", member.Value, others[member.Key], where));
@@ -105,7 +105,7 @@ public class PythonPropertyTests
         AreSame(value, real).ShouldBeTrue($"{where}\nhere {value?.ToJsonString()}, in Python {real?.ToJsonString()}");
         return 1;
 
-        // A member that may be there or not says so.
+        // The reader flags fields whose presence is uncertain.
         IEnumerable<string> Certain(JsonObject node) =>
             node.Select(member => member.Key).Where(key => !IsDoubtful($"{path}.{key}")).Order(StringComparer.Ordinal);
 

@@ -9,7 +9,8 @@ namespace Analytics.Actors.Tests.Import;
 /// <summary>Reads many Python files in one process, in the same way that <see cref="PythonFile"/> reads one file.</summary>
 internal static class PythonReader
 {
-    // What the reader tells of each file and, where they are run, in an environment without variables, the names that the file leaves; null: it failed.
+    // For each file, the script returns the reader's report and the variables that the file defines when it runs in an empty environment. The variables are
+    // null if the run fails.
     private const string Runner = """
         import json, resource, signal, sys
         def late(*_):

@@ -22,13 +22,13 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
             var value = Bytes(random, random.Next(10) switch { 0 => 0, 1 => random.Next(20_000), _ => random.Next(500) });
             var hasValue = random.Next(20) > 0;
             var key = random.Next(4) switch { 0 => null, 1 => [], _ => Bytes(random, random.Next(1, 20)) };
-            // The last header of a name counts; those of others are none of ours.
+            // The last header of a name wins, and unrelated headers are ignored.
             List<RecordHeader> headers = random.Next(6) switch
             {
                 0 => [new("traceparent", Bytes(random, 50))],
                 1 => [new("aa-origin", "first"u8.ToArray()), new("aa-origin", "zweiter-ü"u8.ToArray()), new("aa", [1])],
                 2 => [new("aa-origin", [])],
-                // Kafka has headers without a value; of this name only somebody else writes them.
+                // Kafka allows headers without a value. Only a foreign producer writes such a header with this name.
                 3 => [new("aa-origin", [1]), new("aa-origin", null!)],
                 _ => [],
             };
@@ -54,7 +54,7 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
         using var producer = new PartitionProducer(fixture.Options);
         var random = TestSeed.Random(6);
-        // The embedded broker keeps 5 MB of a partition.
+        // The embedded broker retains 5 MB per partition.
         byte[][] values = [.. new[] { 600_000, 500_000, 300_000, 2_000_000, 10, RecordChunk.PooledBytesMax, 20 }.Select(size => Bytes(random, size))];
         foreach (var value in values) (await producer.SendAsync(partition, value)).Result.ShouldBe(SendResult.Sent);
 
@@ -69,7 +69,7 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
         foreach (var run in runs) (run.Count == 1 || run.Sum(record => record.Value.Length) <= RecordChunk.PooledBytesMax).ShouldBeTrue();
     }
 
-    /// <summary>Moved to and fro while it reads at full speed, a partition is read from exactly where it was told to, without a hole.</summary>
+    /// <summary>Checks that a partition that is repeatedly repositioned at full speed is read from exactly the requested offset, without gaps.</summary>
     [Fact]
     public async Task What_was_fetched_before_a_partition_was_moved_is_not_taken_for_what_comes_after()
     {
@@ -112,12 +112,12 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
     {
         const int Count = 2_000;
         var topic = fixture.NewTopic(4);
-        // A fetch brings at least one batch of each partition.
+        // A fetch returns at least one batch per partition.
         using var producer = new PartitionProducer(fixture.Options with { Producer = new Dictionary<string, string> { ["batch.num.messages"] = "50" } });
         for (var number = 0; number < Count * 4; number++) producer.Send(new TopicPartition(topic, number % 4), null, new byte[1_000], [], 1, _ => { });
         producer.Flush(Waiting.Timeout).ShouldBeTrue();
         var sink = new BusySink();
-        // What one fetch brings fills the queue.
+        // A single fetch fills the queue.
         var small = new Dictionary<string, string>(fixture.Options.Consumer) { ["max.partition.fetch.bytes"] = "32768" };
         await using var consumer = new DataConsumer(fixture.Options with { ConsumerQueueKilobytesMax = 64, Consumer = small }, "reader", sink);
         for (var partition = 0; partition < 4; partition++) _ = consumer.Assign(new TopicPartition(topic, partition), 0);

@@ -48,7 +48,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
 
         await using var login = new Listener(async (stream, stop) =>
         {
-            // Says what it speaks, and breaks off at the next question, as a listener with SASL does.
+            // Responds to the API versions request and disconnects at the next request, as a SASL listener does.
             await ReadQuestionAsync(stream, stop);
             await stream.WriteAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 1 }, stop);
             await ReadQuestionAsync(stream, stop);
@@ -123,7 +123,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
                 }
                 catch (Exception ended) when (ended is IOException or OperationCanceledException or System.Security.Authentication.AuthenticationException)
                 {
-                    // The other side has heard enough, or the test has.
+                    // The client has disconnected, or the test has ended.
                 }
             }
         }

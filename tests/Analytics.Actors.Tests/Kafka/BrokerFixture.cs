@@ -26,7 +26,7 @@ public sealed class BrokerFixture : IDisposable
 
 internal static class Sending
 {
-    /// <summary>Sends one record and gives its outcome.</summary>
+    /// <summary>Sends one record and returns its outcome.</summary>
     public static async Task<SendOutcome> SendAsync(
         this PartitionProducer producer, TopicPartition destination, byte[] value, byte[]? key = null, long timestampMs = 1_000,
         params RecordHeader[] headers)
@@ -36,7 +36,7 @@ internal static class Sending
         return await done.Task.WaitAsync(Waiting.Timeout);
     }
 
-    /// <summary>Sends small records one after another, so that each is a batch of its own; the value is the number in the order.</summary>
+    /// <summary>Sends small records one at a time, so that each forms its own batch. The value of each record is its sequence number.</summary>
     public static async Task SendNumbersAsync(
         this PartitionProducer producer, TopicPartition destination, int from, int count, Func<int, long>? timestampMs = null)
     {
@@ -54,7 +54,7 @@ internal sealed record ReadRecord(TopicPartition Partition, long Offset, long Ti
             record.Partition, record.Offset, record.TimestampMs, record.Key?.ToArray(), record.Value.ToArray(), record.HasValue, record.Origin)),
     ];
 
-    /// <summary>Records as a consumer hands them over.</summary>
+    /// <summary>Creates a run of records as a consumer delivers it.</summary>
     public static RecordRun Run(TopicPartition partition, params (long Offset, byte[] Value)[] records)
     {
         var run = new RecordRun(partition, records.Sum(record => record.Value.Length), records.Length);

@@ -31,7 +31,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         (await consumer.GetHighWatermark(second)).ShouldBe(7);
         (await consumer.GetHighWatermark(first)).ShouldBeNull();
 
-        // Again, from where it was left; and moved back while assigned.
+        // Reassign the partition at its previous position, and then seek back while it is assigned.
         await consumer.Assign(first, 5);
         await sink.WaitForOffset(first, 6);
         await consumer.Assign(first, 1);
@@ -65,7 +65,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         await consumer.Resume(paused);
         await sink.WaitForOffset(paused, 2);
 
-        // Whoever is waited for in vain holds nothing up for good.
+        // Commands are held only until the timeout if the awaited task never completes.
         _ = consumer.HoldCommands(new TaskCompletionSource().Task, TimeSpan.FromMilliseconds(1));
         await consumer.Assign(gone, 0);
         await sink.WaitForOffset(gone, 2);
@@ -74,7 +74,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     [Fact]
     public async Task Many_topics_are_assigned_without_waiting_for_a_fetch_for_each()
     {
-        // A fetch that finds nothing is answered after two seconds, and whatever else the client asks waits behind it.
+        // An empty fetch returns after two seconds, and all other requests of the client wait behind it.
         var options = fixture.Options with { Consumer = new Dictionary<string, string>(fixture.Options.Consumer) { ["fetch.wait.max.ms"] = "2000" } };
         var topics = Enumerable.Range(0, 100).Select(_ => new TopicPartition(fixture.NewTopic(1), 0)).ToList();
         await using var consumer = new DataConsumer(options, "reader", new RecordingSink());
@@ -100,7 +100,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
             await consumer.Pause(first);
             var seen = sink.Offsets(first);
             await producer.SendNumbersAsync(first, 3 + round * 2, 2);
-            // A later record of the other partition, on the same connection, shows that the paused one had its chance.
+            // A later record of the other partition arrives on the same connection, which proves that the paused partition could have been fetched.
             await producer.SendNumbersAsync(second, round, 1);
             await sink.WaitForOffset(second, round);
             sink.Offsets(first).ShouldBe(seen);
@@ -110,7 +110,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
 
         sink.Offsets(first).ShouldBe(Enumerable.Range(0, 13).Select(offset => (long)offset));
 
-        // A pause ends with its assignment.
+        // A new assignment ends the pause.
         await consumer.Pause(first);
         await consumer.Assign(first, 12);
         await sink.Records.WaitUntil(_ => sink.Offsets(first).Length == 14);
@@ -154,7 +154,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         var (above, below, well) = (new TopicPartition(topic, 0), new TopicPartition(topic, 1), new TopicPartition(topic, 2));
         using var producer = new PartitionProducer(fixture.Options);
         await producer.SendNumbersAsync(above, 0, 3);
-        // An embedded broker keeps 5 MB of a partition: the first of these records are trimmed.
+        // The embedded broker retains 5 MB per partition, so it trims the first of these records.
         for (var i = 0; i < 8; i++) (await producer.SendAsync(below, new byte[1_000_000])).Result.ShouldBe(SendResult.Sent);
         var sink = new RecordingSink();
         await using var consumer = new DataConsumer(fixture.Options, "reader", sink);

@@ -60,7 +60,7 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
         (await admin.GetPartitionCountAsync("orders")).ShouldBe(3);
         Answer(broker, "topic orders 4").ShouldContain("exists with 3 partitions");
 
-        // Every partition is led by one of the two brokers: with both down nothing is acknowledged, with both up all is.
+        // One of the two brokers leads each partition. Nothing is acknowledged while both are down, and everything is when both are up.
         Answer(broker, "down 1").ShouldBe("broker 1 is down");
         Answer(broker, "DOWN 2").ShouldBe("broker 2 is down");
         using var producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers));
@@ -81,8 +81,8 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
     }
 
     /// <summary>
-    /// Whoever connects gets a free port of its own from the system, and that may be the very one that it looks for: then it is connected with itself,
-    /// and the broker cannot come back. One try in 28,000 or so.
+    /// A client's ephemeral port can equal the port that it connects to, about once in 28,000 attempts. The client is then connected to itself, and the
+    /// broker cannot bind its port again.
     /// </summary>
     [Fact]
     public void The_port_of_a_broker_that_is_down_stays_its_own()

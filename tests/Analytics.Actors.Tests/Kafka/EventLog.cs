@@ -21,7 +21,6 @@ internal sealed class EventLog<T>
         }
     }
 
-    /// <summary>Forgets what was seen.</summary>
     public void Clear()
     {
         lock (gate) events.Clear();
@@ -35,7 +34,7 @@ internal sealed class EventLog<T>
         }
     }
 
-    /// <summary>Waits until the events meet a condition; fails with what was seen instead.</summary>
+    /// <summary>Waits until the events meet a condition. On timeout, the exception lists the latest events.</summary>
     public async Task<IReadOnlyList<T>> WaitUntil(Func<IReadOnlyList<T>, bool> condition)
     {
         Task met;

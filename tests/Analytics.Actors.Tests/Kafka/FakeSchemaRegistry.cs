@@ -49,7 +49,7 @@ internal sealed class FakeSchemaRegistry : IAsyncDisposable
 
     public int RequestCount => Volatile.Read(ref asked);
 
-    /// <summary>What names it to a client, which asks once before it says that nobody answers.</summary>
+    /// <summary>The client options for this registry. The client retries once before it reports the registry as unavailable.</summary>
     public Dictionary<string, string> Options => new() { ["url"] = server.Urls.Single(), ["max.retries"] = "1" };
 
     public static async Task<FakeSchemaRegistry> StartAsync()
@@ -59,7 +59,7 @@ internal sealed class FakeSchemaRegistry : IAsyncDisposable
         return registry;
     }
 
-    /// <summary>A value as producers write it that know this schema.</summary>
+    /// <summary>Prefixes a value with the schema id, as registry-aware producers do.</summary>
     public static byte[] Prefixed(int schema, ReadOnlySpan<byte> value)
     {
         var bytes = new byte[5 + value.Length];

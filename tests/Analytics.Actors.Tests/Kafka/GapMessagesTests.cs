@@ -18,7 +18,7 @@ public sealed class GapMessagesTests
         }
     }
 
-    /// <summary>A log that lost its end grows again, past where it was read to.</summary>
+    /// <summary>A truncated log can grow again beyond the stored position.</summary>
     [Fact]
     public void A_position_beyond_the_end_of_then_may_be_within_the_log_of_today() =>
         GapMessages.Explain(GapReason.BeyondEnd, new LogRange(0, 990))

@@ -54,7 +54,7 @@ public class KafkaClientOptionsTests
         consumer.ShouldContainKeyAndValue("auto.offset.reset", "error");
         consumer.ShouldContainKeyAndValue("enable.auto.commit", "false");
         consumer.ShouldNotContainKey("linger.ms");
-        // A reader beside a member must not fence it by its name.
+        // A reader must not fence a group member by using its instance id.
         options.ForReader("lookup", "group").ShouldNotContainKey("group.instance.id");
 
         var producer = options.ForProducer("producer");

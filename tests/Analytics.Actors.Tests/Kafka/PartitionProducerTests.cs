@@ -86,13 +86,13 @@ public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<Broke
 
         broker.PushErrors(KafkaApi.Produce, BrokerError.TopicAuthorizationFailed);
         (await producer.SendAsync(partition, [3])).Result.ShouldBe(SendResult.Retriable);
-        // The client takes the topic for refused until it has looked again.
+        // The client treats the topic as unauthorized until it refreshes the metadata.
         await producer.PrepareAsync([partition.Topic], Waiting.Timeout);
 
         (await producer.SendAsync(partition, new byte[1_000_001])).Result.ShouldBe(SendResult.Impossible);
         var nowhere = await producer.SendAsync(new TopicPartition("t", 7), [4]);
         nowhere.Result.ShouldBe(SendResult.Retriable);
-        // The client says the same of a topic that was deleted: there are no partitions to add then.
+        // The client reports the same error for a deleted topic, to which no partitions can be added.
         nowhere.Error.ShouldNotBeNull().ShouldContain("The topic was deleted, or was re-created with fewer partitions. Add");
         (await producer.SendAsync(partition, [5])).ShouldBe(new SendOutcome(SendResult.Sent, 2, null));
     }

@@ -25,7 +25,7 @@ public class PositionLookupTests
         using var lookup = new PositionLookup(options, "group", timeout: Waiting.Timeout);
         starting(broker);
 
-        // Two of each log: its first record, and one that it does not hold.
+        // Two lookups per log: its first record, and an offset that it does not contain.
         var first = Enumerable.Range(0, Logs).Select(partition => AskAsync(partition, 0)).ToList();
         var beyond = Enumerable.Range(0, Logs).Select(partition => AskAsync(partition, 5)).ToList();
         await Task.WhenAll(first.Concat(beyond));
@@ -46,11 +46,13 @@ public class PositionLookupTests
             lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [new TopicPartition("log", partition)] = offset });
     }
 
-    /// <summary>A node with sixty-four shards and four keyed topics asked two questions of each partition, one after another: seven seconds.</summary>
+    /// <summary>
+    /// Without this shortcut, a node with 64 shards and four keyed topics sends two sequential requests per partition, which takes seven seconds.
+    /// </summary>
     [Fact]
     public async Task An_end_of_a_log_whose_range_is_known_is_no_question()
     {
-        // Nobody answers there.
+        // No broker listens at this address.
         using var lookup = new PositionLookup(KafkaClientOptions.ForEmbeddedBroker("127.0.0.1:1"), "group", _ => { });
         var log = new TopicPartition("log", 0);
         var earliest = lookup.FindAsync(log, new StartPosition(StartKind.Earliest), new LogRange(3, 9));

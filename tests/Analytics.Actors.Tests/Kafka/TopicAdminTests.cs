@@ -30,7 +30,7 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
         var unfit = await Should.ThrowAsync<TopicException>(() => admin.EnsureTopicAsync(existing, 16));
         unfit.Message.ShouldContain($"Topic {existing} has 3 partitions, but 16 are required");
 
-        // An embedded broker makes topics of four partitions for whoever asks for them, and has a command for all others.
+        // The embedded broker auto-creates topics with four partitions. Other partition counts require a console command.
         var missing = fixture.NewName("missing");
         var command = $"enter \"topic {missing} 16\" in the embedded broker's console. The embedded broker auto-creates only topics with 4 partitions.";
         (await Should.ThrowAsync<TopicException>(() => admin.EnsureInternalTopicAsync(missing, 16))).Message.ShouldEndWith(command);

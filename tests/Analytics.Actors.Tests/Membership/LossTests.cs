@@ -16,7 +16,7 @@ public class LossTests
         await members.AwaitShared("one", "two");
         var before = members.Events.All.Count;
         two.Abort();
-        // It loses its shards first, and has as many again: from the cluster, or from who stood in for it.
+        // The node first loses its shards. It then receives the same number again, from the cluster or from the node that replaced it.
         await members.AwaitShared(before + Members.Shards / 2, "one", "two");
     }
 
@@ -55,9 +55,9 @@ public class LossTests
         var three = await members.StartAsync("three");
         var before = (await members.AwaitShared("one", "two", "three")).Count;
         await Task.WhenAll(one.Cut(two), one.Cut(three), two.Cut(one), three.Cut(one));
-        // Mostly one is removed. Where it misses the others one after the other it may be they.
+        // Usually node one is removed. If it loses the others one at a time, they may be removed instead.
         await members.Events.WaitUntil(seen => seen.Skip(before).Any(told => told.What == "lost"));
-        // The next incarnation has another address, which nobody cuts.
+        // The next incarnation has a different address, which is not blocked.
         await members.RecoverAsync(members.AwaitShared(before + 1, "one", "two", "three"));
     }
 

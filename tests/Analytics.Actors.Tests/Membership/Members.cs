@@ -40,7 +40,7 @@ internal sealed class Members : IAsyncDisposable
 
     public EventLog<Told> Events { get; } = new();
 
-    /// <summary>Who runs each shard, by what the members were told.</summary>
+    /// <summary>Returns the owner of each shard according to the members' notifications.</summary>
     public static string[] Owners(IReadOnlyList<Told> seen)
     {
         var owners = Enumerable.Repeat("", Shards).ToArray();
@@ -55,11 +55,11 @@ internal sealed class Members : IAsyncDisposable
 
     public Member this[string node] => members.Single(member => member.Name == node);
 
-    /// <param name="asksItself">Its own address is one of its seeds, as where all nodes have the same ones.</param>
-    /// <param name="settings">More of Akka's.</param>
-    /// <param name="certificate">One of the user's own.</param>
-    /// <param name="host">Where the others reach it.</param>
-    /// <param name="prepare">Called before it joins.</param>
+    /// <param name="asksItself">Whether the node's own address is one of its seeds, as when all nodes share one seed list.</param>
+    /// <param name="settings">Additional Akka settings.</param>
+    /// <param name="certificate">A user-provided certificate.</param>
+    /// <param name="host">The address at which the other members reach the node.</param>
+    /// <param name="prepare">Called before the node joins.</param>
     /// <param name="roles">The Akka roles. The default is the shard role alone, as on a node of an earlier release.</param>
     public async Task<Member> StartAsync(
         string node, bool asksItself = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
@@ -73,10 +73,10 @@ internal sealed class Members : IAsyncDisposable
         return member;
     }
 
-    /// <summary>Waits until each of these nodes, and nobody else, has its share of the shards.</summary>
+    /// <summary>Waits until exactly these nodes own the shards in even shares.</summary>
     public Task<IReadOnlyList<Told>> AwaitShared(params IReadOnlyList<string> nodes) => AwaitShared(0, nodes);
 
-    /// <summary>The same, once more than so many events were seen.</summary>
+    /// <summary>Waits for even shares after more than the given number of events.</summary>
     public async Task<IReadOnlyList<Told>> AwaitShared(int after, params IReadOnlyList<string> nodes)
     {
         try
@@ -172,7 +172,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         var settings = new ClusterSystemSettings(
             new TransportSetup(TransportSetup.AnyAddress, host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), roles, Members.Shards,
             Waiting.Timeout, Store, logging,
-            // Lets a test lose what the members send each other.
+            // This adapter lets a test drop messages between members.
             builder => builder.WithTestTimeouts().AddHocon($"akka.remote.nodes.applied-adapters = [trttl]\n{more}", HoconAddMode.Prepend).AddStartup((started, _) =>
             {
                 system = started;
@@ -198,10 +198,10 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     public bool IsJoinBlocked => system is { WhenTerminated.IsCompleted: false } running
         && Akka.Cluster.Cluster.Get(running) is { SelfMember.Status: Akka.Cluster.MemberStatus.Joining, State.Unreachable.IsEmpty: false };
 
-    /// <summary>For how long no broker has answered it.</summary>
+    /// <summary>The time for which no broker has responded to this member.</summary>
     public TimeSpan WithoutBrokers { get; set; }
 
-    /// <summary>How long the release of a shard takes.</summary>
+    /// <summary>A callback that delays the release of a shard.</summary>
     public Func<Task> Releasing { get; set; } = () => Task.CompletedTask;
 
     void IShardOwner.Assigned(ShardId shard) => events.Add(new Told(node, "assigned", shard.Value));
@@ -217,7 +217,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
 
     void IShardOwner.Lost(ShardId shard) => events.Add(new Told(node, "lost", shard.Value));
 
-    /// <summary>How it sees the cluster, and what it has logged, for the message of a test that fails.</summary>
+    /// <summary>Returns the member's view of the cluster and its log, for the message of a failed test.</summary>
     public string Describe() =>
         $"{node} sees {string.Join(", ", Membership.Members)}{(Membership.Problem is { } problem ? $"; {problem}" : "")}\n  {string.Join("\n  ", Log.All)}";
 
@@ -230,10 +230,10 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         TestFailureDetector.Partition(own, others);
     }
 
-    /// <summary>Ends the entity of a shard, and nothing else.</summary>
+    /// <summary>Stops only the entity of a shard.</summary>
     public void End(int shard) => system!.ActorSelection($"/system/sharding/shards/{shard}/{shard}").Tell(PoisonPill.Instance);
 
-    /// <summary>Ends what places the shards of all, where this is the oldest member; nothing starts it again.</summary>
+    /// <summary>Stops the shard coordinator if this is the oldest member. Nothing restarts it.</summary>
     public void StopPlacing() => system!.ActorSelection("/system/sharding/shardsCoordinator").Tell(PoisonPill.Instance);
 
     /// <summary>Completes when this member sees the next node that wants to join.</summary>
@@ -245,7 +245,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         (await inbox.ReceiveAsync(Waiting.Timeout)).ShouldBeOfType<AkkaEvent.MemberJoined>();
     }
 
-    /// <summary>Ends its actor system without a word to the others.</summary>
+    /// <summary>Terminates the actor system without notifying the other members.</summary>
     public void Abort() => ((ExtendedActorSystem)system!).Abort();
 
     /// <summary>Waits until one broker check has run from start to end. The start of the following check marks the end.</summary>

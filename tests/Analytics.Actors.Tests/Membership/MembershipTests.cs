@@ -12,7 +12,7 @@ public class MembershipTests
         await using var members = new Members();
         await Task.WhenAll(members.StartAsync("one"), members.StartAsync("two"), members.StartAsync("three"));
         await members.AwaitShared("one", "two", "three");
-        // A node that has joined writes a moment later which cluster it is in.
+        // A node records its cluster id shortly after it has joined.
         foreach (var node in new[] { "one", "two", "three" })
             await members[node].Store.Registrations.WaitUntil(told => told.Any(entry => entry.Member.Cluster.Length > 0));
         (await members.Database.ReadNodesAsync(default)).Select(row => row.Entry.Member.Cluster).Distinct().Count().ShouldBe(1);
@@ -22,7 +22,7 @@ public class MembershipTests
     public async Task A_node_of_another_release_gets_its_share_of_the_shards()
     {
         await using var members = new Members();
-        // What all nodes told that took it from their program.
+        // Earlier releases reported this version, which they took from their assembly.
         await members.StartAsync("earlier", settings: "akka.cluster.app-version = \"0.1.0\"");
         await members.StartAsync("updated");
         await members.AwaitShared("earlier", "updated");
@@ -45,7 +45,7 @@ public class MembershipTests
         await two.Membership.LeaveAsync();
         var seen = await members.AwaitShared("one");
 
-        // Never two owners: whoever is assigned a shard gets it released.
+        // A shard never has two owners. It is assigned only after its release.
         var owners = new Dictionary<int, string>();
         foreach (var told in seen)
         {
@@ -66,7 +66,7 @@ public class MembershipTests
         await members.StartAsync("two");
         var owners = (await members.AwaitShared("one", "two")).Where(told => told.What == "assigned").GroupBy(told => told.Shard)
             .ToDictionary(shard => shard.Key, shard => shard.Last().Node);
-        // The largest record that may be.
+        // This is the maximum record size.
         const int Most = 16 << 20;
         for (var shard = 0; shard < Members.Shards; shard++)
         {

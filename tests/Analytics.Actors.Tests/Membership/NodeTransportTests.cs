@@ -57,7 +57,7 @@ public class NodeTransportTests
         one.Log.Of("StrangerRefused").ShouldBeEmpty();
     }
 
-    /// <summary>A firewall may swallow such a question, which would then take longer than a handshake may.</summary>
+    /// <summary>A firewall may drop such a request, which would then exceed the handshake timeout.</summary>
     [Fact]
     public async Task Nobody_asks_the_network_for_the_issuer_of_a_certificate()
     {
@@ -105,7 +105,7 @@ public class NodeTransportTests
         await members.AwaitShared("one", "two");
     }
 
-    // The other side closes: by a word of TLS, an end, or a reset.
+    // Waits until the peer closes the connection with a TLS alert, an end of stream or a reset.
     private static async Task EndOf(Stream stream)
     {
         try

@@ -20,7 +20,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
 
         entity.Tell(ShardEntity.HandOff.Instance);
         ExpectMsg("releasing 3");
-        // Whatever comes meanwhile, it is still there.
+        // The entity keeps handling messages during the release.
         entity.Tell(new Identify(1));
         ExpectMsg<ActorIdentity>().Subject.ShouldBe(entity);
 

@@ -56,7 +56,7 @@ internal sealed partial class ExpositionFormat
         return format;
     }
 
-    /// <summary>The value of one series; labels as name, value, name, value.</summary>
+    /// <summary>Returns the value of one series. The labels alternate between name and value.</summary>
     public double Value(string name, params string[] labels)
     {
         var wanted = labels.Chunk(2).ToDictionary(pair => pair[0], pair => pair[1]);

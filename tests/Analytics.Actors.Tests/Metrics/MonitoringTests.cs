@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.Metrics;
 /// <summary>Checks that the alerts, dashboards and examples in deploy/monitoring use only metrics that a node exports.</summary>
 public sealed partial class MonitoringTests
 {
-    // Of Prometheus itself, and of node_exporter.
+    // These metrics come from Prometheus itself and from node_exporter.
     private static readonly HashSet<string> Foreign = ["up", "ALERTS", "node_filesystem_avail_bytes", "node_filesystem_size_bytes"];
 
     private static readonly string[] Files = ["alerts.yaml", "alerts.test.yaml", "grafana/analytics.json"];
@@ -67,13 +67,13 @@ public sealed partial class MonitoringTests
             .Select(member => ((YamlScalarNode)member.Value).Value ?? "")];
     }
 
-    // Texts, selectors, ranges, lists of labels.
+    // Matches strings, selectors, ranges and label lists.
     [GeneratedRegex("""
         "[^"]*"|\{(?:"[^"]*"|[^}"])*\}|\[[^\]]*\]|\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^)]*\)
         """)]
     private static partial Regex Within();
 
-    // Functions, and words of the language.
+    // Matches functions and PromQL keywords.
     [GeneratedRegex(@"\b\w+\s*(?=\()|\b(?:and|or|unless|bool|offset)\b")]
     private static partial Regex Word();
 

@@ -313,7 +313,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
             metrics.CheckpointCommitted(0.01, 1000, 4);
         }
 
-        // One of the smallest objects in one of these calls would make 240,000 bytes.
+        // Even the smallest allocation in one of these calls would add up to 240,000 bytes.
         Allocation.Of(() =>
         {
             for (var i = 0; i < 10_000; i++) Work();
@@ -329,9 +329,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
         named.Except(Scrape().Families.Keys).ShouldBeEmpty();
     }
 
-    /// <summary>
-    /// Prometheus' own opinion. One name is the contract's and not to its taste; nothing else may displease it.
-    /// </summary>
+    /// <summary>Validates the output with Prometheus' own linter. It may object only to one name, which the contract prescribes.</summary>
     [PromtoolFact]
     public void Promtool_reads_the_text_and_dislikes_only_the_name_that_is_given()
     {

@@ -27,8 +27,8 @@ public class AnalogDayMedianTests
     [Fact]
     public void A_load_that_repeats_every_day_repeats()
     {
-        // Weights of the seven days are, for equal beginnings, 0.5 x 0.9^6 x 3 + sum of 0.9^0 .. 0.9^5 = 5.48; all other
-        // samples of hour 12 are 3 x (0.8^12 + 0.8^13 + 0.8^14) + 0.7 = 1.20: the middle of the weight is in the days.
+        // With equal starts, the seven days weigh 0.5 x 0.9^6 x 3 + the sum of 0.9^0 .. 0.9^5 = 5.48. All other samples of hour 12 weigh 3 x (0.8^12 +
+        // 0.8^13 + 0.8^14) + 0.7 = 1.20. The weighted median therefore lies among the days.
         var (forecast, _) = Forecast(Week((_, hour) => hour is >= 8 and < 18 ? 40 : 0));
         forecast[12].ShouldBe(40);
         forecast[20].ShouldBe(0);
@@ -37,24 +37,24 @@ public class AnalogDayMedianTests
     [Fact]
     public void Few_samples_give_the_value_at_half_of_the_weight_computed_by_hand()
     {
-        // Two hours of history, 10 then 20; forecast of the first hour. No day lies back. Samples sorted:
-        // 10 with weight 3 x 0.8 = 2.4, 15 (the mean) with 0.7, 20 with 3. Whole weight 6.1, half 3.05. Middles: 10 at 1.2,
-        // 15 at 2.75, 20 at 4.6. So 15 + (3.05 - 2.75) / (4.6 - 2.75) x 5 = 15.810810...
+        // The history has two hours, 10 and then 20, so the first forecast hour has no previous day. The sorted samples are 10 with weight 3 x 0.8 = 2.4,
+        // 15 (the mean) with 0.7, and 20 with 3. The total weight is 6.1, and half is 3.05. The midpoints of 10, 15 and 20 are 1.2, 2.75 and 4.6. The
+        // result is 15 + (3.05 - 2.75) / (4.6 - 2.75) x 5 = 15.810810...
         var (forecast, hours) = Forecast([10, 20]);
         forecast[0].ShouldBe(15.8108108108, 1e-9);
         hours.ShouldBe(2);
-        // In hour 21 the newest hours weigh 3 x 0.8^21 = 0.02767 and 3 x 0.8^22 = 0.02214, the mean as before: half of the
-        // weight is 0.37490, the middles of 15 and 20 are at 0.37214 and 0.73598.
+        // In hour 21, the newest hours weigh 3 x 0.8^21 = 0.02767 and 3 x 0.8^22 = 0.02214, and the mean still weighs 0.7. Half of the weight is 0.37490.
+        // The midpoints of 15 and 20 are 0.37214 and 0.73598.
         forecast[21].ShouldBe(15 + (0.37490 - 0.37214) / (0.73598 - 0.37214) * 5, 1e-3);
-        // In hour 23 there is a day back: its value, 20, with 0.5 because its beginning is not known. 20 then weighs 0.5 and
-        // 3 x 0.8^23 = 0.0177 and 10 0.0142; half is 0.6159, the middles: 15 at 0.3642, the first 20 at 0.9642.
+        // Hour 23 has a previous day. Its value, 20, weighs 0.5 because its start is unknown. The newest hours add 3 x 0.8^23 = 0.0177 for 20 and 0.0142
+        // for 10. Half of the weight is 0.6159. The midpoints of 15 and the first 20 are 0.3642 and 0.9642.
         forecast[23].ShouldBe(15 + (0.6159 - 0.3642) / (0.9642 - 0.3642) * 5, 1e-2);
     }
 
     [Fact]
     public void A_day_that_began_like_now_weighs_more_than_one_that_did_not()
     {
-        // Days alternate between idle and busy; 50 in the last hour comes before a busy one. Only the newest hour differs.
+        // Days alternate between idle and busy, and a last hour of 50 precedes a busy day. The two histories differ only in the newest hour.
         static double Load(int day, int hour) => hour == 23 ? (day % 2 == 0 ? 50 : 0) : day % 2 == 0 ? 0 : 100;
         var beforeBusy = Week(Load);
         var beforeIdle = (double[])beforeBusy.Clone();
@@ -65,8 +65,8 @@ public class AnalogDayMedianTests
     [Fact]
     public void Days_of_the_same_kind_weigh_more()
     {
-        // Working days carry 100, free days 0, the hour before midnight is equal on all; day 0 is a Monday, so the forecast
-        // day is one too. Told which day is free, the forecast for another free day must be lower than for a working day.
+        // The load is 100 on working days and 0 on days off, and the hour before midnight is the same on all days. Day 0 and the forecast day are Mondays.
+        // Given the calendar, the forecast for a day off must be lower than for a working day.
         var week = Week((day, hour) => hour == 23 ? 50 : day >= 3 ? 0 : 100);
         var free = Enumerable.Range(0, 168).Select(hour => hour / 24 >= 3).ToArray();
         var working = Forecast(week, free, new bool[24]).Forecast[12];

@@ -19,7 +19,7 @@ public class EvaluationModelTests
     [Fact]
     public void Energy_use_and_evenness_are_those_computed_by_hand()
     {
-        // Station power 10, 50, 0, 20: 80 kWh in 4 h, mean 20, peak 50; 4 of 8 gun hours in use.
+        // The station power is 10, 50, 0 and 20, which is 80 kWh in 4 h with mean 20 and peak 50. The guns are in use for 4 of 8 gun hours.
         var result = Call($"{{{TwoGuns}}}");
         Number(result, "windowHours").ShouldBe(4);
         Number(result, "energyKwh").ShouldBe(80);
@@ -109,8 +109,8 @@ public class EvaluationModelTests
     [Fact]
     public void Equipment_at_work_is_counted_by_state_and_else_by_power()
     {
-        // H1: working, idle, fault with power (its state decides). H2: unknown state with power, no state without power,
-        // neither. H3 is no object. Of five known modules two work; of two hosts one.
+        // The modules of H1 are working, idle, and faulted with power (the state decides). Those of H2 have an unknown state with power, no state and no
+        // power, and neither value. The third entry is not an object. Two of five known modules and one of two hosts are working.
         var result = Call("""
             {"device_host_dcdc": [
                 {"hostCode": "H1", "dcWorkStatus": ["01", 0, "02"], "dcPower": [30, 0, 5]},

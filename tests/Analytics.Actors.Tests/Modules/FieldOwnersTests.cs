@@ -9,10 +9,10 @@ namespace Analytics.Actors.Tests.Modules;
 
 public class FieldOwnersTests
 {
-    // Lists of names as fragments share them.
+    // Fragments share these lists of field names.
     private static readonly string[][] Lists = [["a", "b"], ["b", "c"], ["c", "stationId", "a"], ["stationId", "_data_quality"], ["a", "b"], ["d"]];
 
-    /// <summary>Inputs one after the other, by what the one before has left and by the words of the rule.</summary>
+    /// <summary>Compares the cached field owners with a direct implementation of the rule, for a sequence of inputs.</summary>
     [Fact]
     public void Owners_of_an_earlier_input_are_those_of_the_input()
     {
@@ -23,7 +23,7 @@ public class FieldOwnersTests
             var last = new FieldOwnersCache();
             foreach (var parts in inputs)
             {
-                // One list more than there are: a topic that adds nothing.
+                // The index after the last list represents a topic that adds no fields.
                 var fragments = parts.Select((part, index) => new TopicFragment($"T{index}", part.list == Lists.Length ? null
                     : new JsonFragment(Lists[part.list], [.. Lists[part.list].Select((_, place) => DefaultTopics.Bytes($"{part.values[place]}"))]))).ToList();
                 var owners = last.Of(fragments);

@@ -20,11 +20,11 @@ public class ForecastEvaluationTests(ITestOutputHelper output)
         mae[0].ShouldBeLessThanOrEqualTo(28.9);
         wape[0].ShouldBeLessThanOrEqualTo(0.67);
 
-        // Medians forecast too little; this says by how much at most. Yesterday's curve has no such bias.
+        // Medians underestimate, and this limits the bias. The forecast from the previous day has no such bias.
         report.Rows[0].Values[2].ShouldBeInRange(-0.15, 0);
         report.Rows[2].Values[2].ShouldBe(0, 0.03);
 
-        // The naive forecasts are what others measured on the same data: the protocol is the same.
+        // The naive forecasts match the published results for the same data, which confirms the evaluation protocol.
         mae[2].ShouldBe(33.78, 0.005);
         wape[2].ShouldBe(0.772, 0.001);
         mae[3].ShouldBe(36.71, 0.005);

@@ -15,7 +15,7 @@ internal static class JsonInput
             AvailableTopics = ["TOPIC"], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [],
         });
 
-    /// <summary>The result as an element; null for nothing.</summary>
+    /// <summary>Returns the result as a JSON element, or null if there is no result.</summary>
     public static JsonElement? Element(this ModuleResult result) =>
         result.IsNothing ? null : JsonDocument.Parse(result.Json).RootElement;
 

@@ -60,7 +60,7 @@ public class LoadPredictionTests
     [InlineData("\"2023-04-10T00:00:00+08:00\"")]
     public void The_calendar_decides_which_days_are_free(string monday)
     {
-        // 2023-04-03 is a Monday. Its week: 100 on working days, 0 at the weekend, and 50 in every last hour.
+        // 2023-04-03 is a Monday. In its week, the load is 100 on working days, 0 on the weekend, and 50 in the last hour of each day.
         var load = Enumerable.Range(0, 168).Select(hour => hour % 24 == 23 ? 50 : hour / 24 >= 5 ? 0 : 100);
         var grid = $"\"sendTime\": {Times("2023-04-03 00:00:00", 168)}, \"outputPowerPerStationAvg\": {JsonSerializer.Serialize(load)}";
         var working = Call($"{{{grid}}}")!.Value;

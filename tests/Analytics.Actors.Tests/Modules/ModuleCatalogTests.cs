@@ -62,7 +62,7 @@ public class ModuleCatalogTests
     [Fact]
     public async Task Modules_of_an_assembly_are_made_and_run()
     {
-        // The copy in the load context is not the type of this process: only IModule is shared.
+        // The load context has its own copy of the type. Only IModule is shared with this process.
         var modules = ModuleCatalog.LoadFrom(typeof(UserModule).Assembly.Location);
         var module = modules.ShouldHaveSingleItem();
         module.ShouldNotBeOfType<UserModule>();

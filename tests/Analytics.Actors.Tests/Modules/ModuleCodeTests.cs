@@ -6,7 +6,7 @@ using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Tests.Modules;
 
-/// <summary>Settings of <see cref="ConfigurableModule"/>.</summary>
+/// <summary>The settings of <see cref="ConfigurableModule"/>.</summary>
 public sealed record ModuleSettings(int Hours, double Price = 0.5, string? Name = null);
 
 /// <summary>A sample user module that takes settings.</summary>
@@ -129,7 +129,7 @@ public sealed class ModuleCodeTests : IDisposable
         var module = Make(typeof(ConfigurableModule), """{"hours": 3, "name": "x"}""");
         var result = await module.CallAsync(JsonInput.Of("{}"), CancellationToken.None);
         result.Element()!.Value.GetProperty("settings").GetString().ShouldBe("ModuleSettings { Hours = 3, Price = 0.5, Name = x }");
-        // Of its own copy of the assembly, but with this process's IModule.
+        // The module comes from its own copy of the assembly but implements this process's IModule.
         module.ShouldNotBeOfType<ConfigurableModule>();
     }
 

@@ -14,8 +14,8 @@ public class StationGuidanceTests
     [Fact]
     public void The_score_is_the_sum_of_points_computed_by_hand()
     {
-        // Load of the next three hours 30 of 120 kW: 40 x 0.75 = 30. Guns used to a fifth: 24. Equipment to 40 %: 9. Two guns
-        // came free (one is named twice, one order has not ended): 10.
+        // The load of the next three hours is 30 of 120 kW, which gives 40 x 0.75 = 30 points. A gun utilization of 20 % gives 24, and 40 % active
+        // equipment gives 9. Two guns became free (one is listed twice, and one order has not ended), which gives 10.
         var result = Call("""
             {"loadForecast": [20, 30, 40, 500], "gridCapacityKw": 120, "peakPowerKw": 60, "gunUtilisation": 0.2, "equipmentAtWorkShare": 0.4,
              "car_order": [{"gunNo": "1", "endChargeTime": "2023-04-01 00:00:01"}, {"gunNo": "1", "endChargeTime": "2023-04-01 00:00:01"},

@@ -16,7 +16,7 @@ public class StudyTests
         report.Columns.ShouldBe(["florida", "colorado"]);
         report.Rows[0].Values[0].ShouldBeLessThanOrEqualTo(0.22);
         report.Rows[0].Values[1].ShouldBeLessThanOrEqualTo(0.225);
-        // Others measured the same: the protocol is theirs.
+        // These values match the published results, which confirms the evaluation protocol.
         report.Rows[^1].Values[0].ShouldBe(0.395, 0.005);
         report.Rows[^1].Values[1].ShouldBe(0.515, 0.005);
     }
@@ -47,7 +47,7 @@ public class StudyTests
         var page = await MeasuredDay.PageAsync(Request.Data, Request.Pipeline);
         page.ShouldContain("SCHEDULE-STATION-REALTIME-DATA:0:6");
         foreach (var chart in new[] { "Solar power, kW", "Load, kW", "Battery, kW", "Price per kWh" }) page.ShouldContain($"<h2>{chart}");
-        // A row for each hour, and the head.
+        // The table has one row per hour and a header.
         page.Split("<tr>").Length.ShouldBe(27);
     }
 }

@@ -170,7 +170,7 @@ public class DefaultPipelineTests
     {
         pipeline.CodeTables.Keys.ShouldBe(["tariffKinds", "workStates"]);
         pipeline.CodeTables["tariffKinds"].Keys.ShouldBe(["00", "01", "02", "03", "04"]);
-        // Each kind is the start of a pair of fee members; a module finds the price by it.
+        // Each kind is the prefix of a pair of fee fields, which a module uses to find the price.
         var fees = pipeline.Topics[Price].Fields.Select(field => field.Name).ToList();
         pipeline.CodeTables["tariffKinds"].Values.ShouldAllBe(kind => fees.Contains($"{kind}ElectricFee") && fees.Contains($"{kind}ServerFee"));
         File.ReadLines(PipelineFiles.Default).TakeWhile(line => !line.Contains("\"codeTables\":", StringComparison.Ordinal)).Last()

@@ -38,12 +38,12 @@ public class EveryNodeTests
                     problem.ToString().Length.ShouldBeLessThan(2_000, place);
                 }
 
-                // No key takes a null; only a field's default may be one, and a module judges its settings itself.
+                // No key accepts null, except a field's default. A module validates its own settings.
                 if (wrong == "null" && path[^1] is not "default" && !path[..^1].Contains("settings")) reading.Problems.ShouldNotBeEmpty(place);
             }
         }
 
-        // A reader that refused or took everything would pass the checks above.
+        // A reader that rejected or accepted everything would pass the checks above.
         valid.ShouldBeGreaterThan(300);
         refused.ShouldBeGreaterThan(2_000);
     }
@@ -87,7 +87,7 @@ public class EveryNodeTests
     {
         var root = PipelineFiles.DefaultJson();
         var parent = NodeAt(root, path[..^1]);
-        // A placeholder: JsonNode cannot hold what no JSON library would write, such as 1e400.
+        // A placeholder is needed, because JsonNode cannot hold values such as 1e400.
         const string placeholder = "\"<placeholder>\"";
         switch (parent)
         {

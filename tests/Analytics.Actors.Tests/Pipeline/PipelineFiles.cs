@@ -31,15 +31,15 @@ internal static class PipelineFiles
         return reading.Configuration.ShouldNotBeNull();
     }
 
-    /// <summary>A pipeline with one topic "T" (its options given) and one module "m" that reads it.</summary>
+    /// <summary>Returns a pipeline with one topic "T" that has the given options, and one module "m" that reads it.</summary>
     public static string WithTopic(string options) =>
         $$"""{ "topics": { "T": { {{options}} } }, "modules": { "m": { "topics": ["T"] } } }""";
 
-    /// <summary>A pipeline with topics "T" and "G" (global) and one module "m" with the options given.</summary>
+    /// <summary>Returns a pipeline with the topics "T" and "G" (global), and one module "m" that has the given options.</summary>
     public static string WithModule(string options) =>
         $$"""{ "topics": { "T": {}, "G": { "scope": "global" } }, "modules": { "m": { {{options}} } } }""";
 
-    /// <summary>Writes the text to a file of its own and checks it.</summary>
+    /// <summary>Writes the text to a temporary file and checks it.</summary>
     public static CheckRun Check(string text) => Check(Encoding.UTF8.GetBytes(text));
 
     public static CheckRun Check(byte[] bytes)

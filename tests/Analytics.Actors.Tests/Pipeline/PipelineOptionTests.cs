@@ -79,7 +79,7 @@ public class PipelineOptionTests
         Topic("\"start\": \"earliest\"").Start.ShouldBe(new StartPosition(StartKind.Earliest));
         Topic("\"start\": \"group:data_analysis_prod\"").Start.ShouldBe(new StartPosition(StartKind.Group, Group: "data_analysis_prod"));
         Topic("\"start\": \"timestamp:2025-11-04T00:00:00Z\"").Start.ShouldBe(new StartPosition(StartKind.Timestamp, 1_762_214_400_000));
-        // Without a zone: the pipeline's, eight hours earlier.
+        // A time without a zone uses the pipeline's zone, UTC+8.
         Topic("\"start\": \"timestamp:2025-11-04 00:00:00\"").Start.ShouldBe(new StartPosition(StartKind.Timestamp, 1_762_214_400_000 - 8 * 3_600_000));
         Topic("\"outOfRange\": \"timestamp:2025-11-04T08:00:00+08:00\"").OutOfRange.ShouldBe(new StartPosition(StartKind.Timestamp, 1_762_214_400_000));
         Topic("\"outOfRange\": \"latest\"").OutOfRange.ShouldBe(new StartPosition(StartKind.Latest));

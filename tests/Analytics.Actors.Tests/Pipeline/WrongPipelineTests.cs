@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tests.Pipeline;
 /// <summary>Checks that every kind of invalid pipeline is rejected with exit code 2 and a line that names the file, path, value and rule.</summary>
 public class WrongPipelineTests
 {
-    // Each: what is wrong, the pipeline, and the path, the value and a part of the rule that the message must name.
+    // Each case has a name and a pipeline, followed by the path, the value and a part of the rule that the message must contain.
     private static readonly (string Name, string Text, string Path, string Value, string Rule)[] Cases =
     [
         ("unknown key at the root", """{ "topics": { "T": {} }, "modules": {}, "timezone": "Z" }""", "timezone", "Z",
@@ -190,7 +190,7 @@ public class WrongPipelineTests
     [Fact]
     public void One_mistake_gives_one_message()
     {
-        // Some mistakes break two rules at once; all others must not drag further messages behind them.
+        // Some mistakes break two rules at once. All other mistakes must not cause follow-up messages.
         string[] twice = ["grid with two members of one name"];
         foreach (var (name, text, _, _, _) in Cases.Where(wrong => !twice.Contains(wrong.Name)))
         {

@@ -16,10 +16,10 @@ public class BufferPoolTests
             foreach (var buffer in rented) pool.Return(buffer);
         }
 
-        // 1 KB (once for both lengths), 128 KB, 512 KB and 1 MB.
+        // The size classes are 1 KB (shared by two lengths), 128 KB, 512 KB and 1 MB.
         pool.PooledBytes.ShouldBe(256 * 1024 + 3 * BufferPool.KeptBytesMax);
 
-        // Once to learn what is needed: of 128 KB two at a time, and nothing else.
+        // The first call starts a measurement. The demand is then two concurrent 128 KB buffers and nothing else.
         pool.Shrink();
         byte[][] needed = [pool.Rent(70_000), pool.Rent(70_000)];
         foreach (var buffer in needed) pool.Return(buffer);

@@ -89,18 +89,18 @@ public class EventTimeTests
     [InlineData("\"2025-11-04 03\"")]
     [InlineData("\"2025-11\"")]
     [InlineData("\"\\ud800\"")]
-    // 4 November, or 11 April.
+    // This could be 4 November or 11 April.
     [InlineData("\"04/11/2025\"")]
     [InlineData("\"11-04-2025 03:20\"")]
     [InlineData("\"25-11-04\"")]
-    // China, Cuba, or the middle of America.
+    // CST could be China, Cuba or US Central time.
     [InlineData("\"Tue Nov 04 03:20:00 CST 2025\"")]
-    // Days since 1970, or since 1900; minutes; a date that no calendar has.
+    // These could be days since 1970, days since 1900, minutes, or an invalid date.
     [InlineData("20396")]
     [InlineData("45965.14")]
     [InlineData("29369980")]
     [InlineData("20251399")]
-    // .NET's ticks since the year 1, or nanoseconds of 1990.
+    // This could be .NET ticks since the year 1, or nanoseconds in 1990.
     [InlineData("638977548000000000")]
     [InlineData("0")]
     [InlineData("-5")]
@@ -146,7 +146,7 @@ public class EventTimeTests
                 $"{random.Next(2) * random.Next(9999):0000}-{random.Next(14):00}-{random.Next(33):00}{" T"[random.Next(2)]}{random.Next(24):00}:{random.Next(61):00}:{random.Next(61):00}").ToCharArray();
             if (random.Next(3) == 0) text[random.Next(text.Length)] = "0:-T /Aé+"[random.Next(9)];
             var usual = Encoding.UTF8.GetBytes($"\"{new string(text)}\"");
-            // A blank behind a time is passed over.
+            // Trailing whitespace is ignored.
             var other = Encoding.UTF8.GetBytes($"\"{new string(text)} \"");
             var isRead = EventTime.TryRead(usual, out var time);
             EventTime.TryRead(other, out var otherTime).ShouldBe(isRead, new string(text));
@@ -158,7 +158,7 @@ public class EventTimeTests
         read.ShouldBeGreaterThan(4_000);
     }
 
-    /// <summary>Whatever bytes stand where a time may stand: no exception, and what is read lies in the calendar.</summary>
+    /// <summary>Checks that no bytes cause an exception, and that every parsed time is within the calendar's range.</summary>
     [Fact]
     public void No_bytes_make_it_throw()
     {
@@ -194,7 +194,7 @@ public class EventTimeTests
             Encoding.UTF8.GetString(text).ShouldBe(written);
         }
 
-        // Beyond the calendar there is nothing better than its end.
+        // A time outside the calendar's range is clamped.
         EventTime.FormatLocal(long.MinValue, false, text);
         Encoding.UTF8.GetString(text).ShouldBe("0001-01-01 00:00:00");
     }

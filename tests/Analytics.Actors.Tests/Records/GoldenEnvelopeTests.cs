@@ -9,12 +9,12 @@ public class GoldenEnvelopeTests
 {
     private const string File = "envelopes.jsonl";
 
-    // What SPEC.md says where the reference did otherwise: stations with their number of items | rejections.
+    // The results that SPEC.md requires where it differs from the reference, in the form "stations with item counts | rejections".
     private static readonly Dictionary<string, string> Rules = new()
     {
         ["param_not_list"] = "S1 x1 |",
         ["param_item_not_dict"] = "S2 x1 | 0 item-not-object",
-        // The row without a time is the window's to reject: it belongs to this station.
+        // The row without a time belongs to this station, so the window rejects it instead of the splitter.
         ["realtime_missing_sendtime_sorts_first"] = "S1 x2 |",
         ["realtime_missing_key"] = "| 0 wrong-envelope",
         ["realtime_items_bad"] = "| 0 item-not-object, 1 no-id, 2 invalid-id",
@@ -27,7 +27,7 @@ public class GoldenEnvelopeTests
         ["model_output_item_without_id"] = "S1 x1, S2 x1 |",
         ["model_output_no_results"] = "| 0 wrong-envelope",
         ["zero_station_id_is_falsy"] = "| 0 invalid-id",
-        // A topic that the pipeline does not declare is not read at all.
+        // A topic that the pipeline does not declare is never read.
         ["unknown_topic_dict_with_stationId"] = "not read",
         ["unknown_topic_fee"] = "not read",
         ["unknown_topic_dict_other"] = "not read",
@@ -70,7 +70,7 @@ public class GoldenEnvelopeTests
             : null;
     }
 
-    // The vectors write the items of some topics as a list, also when there is one, and those of others without it.
+    // The vectors write the items of some topics as a list, even a single item. Other topics have no list.
     private static JsonNode? Items(SplitRecord split, SplitEvent part, JsonArray expected)
     {
         var items = split.ItemsOf(part).ToArray().Select(item => JsonNode.Parse(item.Span)).ToArray();

@@ -50,7 +50,7 @@ public class JsonBytesTests
     public void A_result_is_taken_or_refused_whichever_way_it_is_looked_at()
     {
         var deep = Enumerable.Range(62, 4).Select(levels => Encoding.UTF8.GetBytes($"{{\"a\":{new string('[', levels)}{new string(']', levels)}}}"));
-        // With a blank in front it goes to the library's reader.
+        // A leading space makes the validation use the library's reader.
         foreach (var json in Enumerable.Range(0, 5_000).Select(_ => RandomJson.Mutate(random, new RandomJson(random).Object(2))).Concat(deep))
             (ModuleResult.Validate(json) is null).ShouldBe(ModuleResult.Validate([(byte)' ', .. json]) is null, Encoding.UTF8.GetString(json));
     }

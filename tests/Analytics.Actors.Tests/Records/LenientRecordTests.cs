@@ -115,7 +115,7 @@ public class LenientRecordTests
         Describe(Member, """{"weather":{"stationId":"A"}}""").ShouldBe("A x1 |");
         Describe(Object, """[{"stationId":"A"}]""").ShouldBe("A x1 |");
         Describe(Object, """[{"stationId":"A"},{"x":1},{"stationId":"B"}]""").ShouldBe("A x1, B x1 | 1 no-id");
-        // Nothing says that it is one item of the list, and not an envelope of another name.
+        // This could be a single item or a misspelled envelope.
         Describe(Member, """{"stationId":"A","weathr":[{"stationId":"B"}]}""").ShouldBe("| 0 wrong-envelope");
         Describe(List, "{}").ShouldBe("| 0 wrong-envelope");
     }

@@ -36,11 +36,11 @@ public class LocalClockTests
         berlin.ToUtcCandidates(Shown("2025-10-26 02:30")).ShouldBe((Utc("2025-10-26T00:30:00Z"), Utc("2025-10-26T01:30:00Z")));
         berlin.ToUtcCandidates(Shown("2025-10-26 03:00")).ShouldBe((Utc("2025-10-26T02:00:00Z"), Utc("2025-10-26T02:00:00Z")));
         berlin.ToUtcCandidates(Shown("2025-10-26 01:59")).ShouldBe((Utc("2025-10-25T23:59:00Z"), Utc("2025-10-25T23:59:00Z")));
-        // As if the clock had not been put forward yet.
+        // A skipped time is read as if the clock had not been put forward yet.
         berlin.ToUtcCandidates(Shown("2025-03-30 02:30")).ShouldBe((Utc("2025-03-30T01:30:00Z"), Utc("2025-03-30T01:30:00Z")));
     }
 
-    /// <summary>Whatever the zone and the length: periods follow each other without gaps, and each begins by the calendar.</summary>
+    /// <summary>Checks for every zone and length that periods follow each other without gaps and are aligned to the calendar.</summary>
     [Theory]
     [InlineData("Europe/Berlin")]
     [InlineData("America/New_York")]
@@ -58,7 +58,7 @@ public class LocalClockTests
                 clock.StartOfPeriod(startMs, lengthMs).ShouldBe(startMs);
                 clock.StartOfPeriod(endMs - 1, lengthMs).ShouldBe(startMs);
                 if (lengthMs == DayMs) (clock.ToLocalMs(startMs) % DayMs).ShouldBe(0, "midnight");
-                // The small ones need not be followed through the whole year.
+                // Short periods are checked in full only near a clock change.
                 startMs = lengthMs < HourMs && clock.OffsetAt(endMs + 2 * DayMs) == clock.OffsetAt(endMs)
                     ? clock.StartOfPeriod(endMs + DayMs, lengthMs)
                     : endMs;
@@ -73,7 +73,7 @@ public class LocalClockTests
         var axis = new PeriodAxis(berlin, HourMs);
         var hours = Enumerable.Range(0, 25).Select(hour => axis.LocalMs(axis.Of(Utc("2025-10-25T22:00:00Z")) + hour * HourMs) % DayMs / HourMs);
         hours.ShouldBe([0, 1, 2, 2, .. Enumerable.Range(3, 21)]);
-        // Days are counted by the calendar.
+        // Days are calendar days.
         var days = new PeriodAxis(berlin, DayMs);
         (days.Of(Utc("2025-10-26T23:00:00Z")) - days.Of(Utc("2025-10-25T22:00:00Z"))).ShouldBe(DayMs);
     }

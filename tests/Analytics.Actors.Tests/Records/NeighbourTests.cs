@@ -18,7 +18,7 @@ public class NeighbourTests
     private const long NowMs = 1_763_000_000_000;
     private static readonly string[] Topics = [.. DefaultTopics.All.Values.Where(topic => topic.Scope == TopicScope.Station).Select(topic => topic.Name)];
 
-    // As they are spoilt by people, in the bytes of one item.
+    // Typical human mistakes that are inserted into one item.
     private static readonly string[] Spoilt =
         ["NaN", "Infinity", "-Infinity", "None", "\"--\"", "\"1,234\"", "\"{\"", "\"[1\"", "\"{\\\"a\\\":1}\"", "''", "\\", "\"", ",", ",,", "{", "}", "[", "]",
             ":", "\u0001", "\uFEFF", "//", "}{", "},{", "\"}", "{\"", "\"a\":"];
@@ -63,12 +63,12 @@ public class NeighbourTests
                 State(topic, split.ItemsOf(part).ToArray()).ShouldBe(State(topic, [stations[station]]), shown);
             }
 
-            // Nothing that came in its place makes a window throw.
+            // No mutated item makes a window throw.
             foreach (var part in split.Events) State(topic, split.ItemsOf(part).ToArray());
             applied++;
         }
 
-        // Such as a bracket that closes the list too early.
+        // A whole record is rejected only rarely, for example if a bracket closes the list too early.
         whole.ShouldBeLessThan(Math.Max(10, count / 10), $"{applied} records were applied but for what was wrong");
     }
 

@@ -30,7 +30,7 @@ internal sealed class RandomJson
         repeats = random.Next(8) == 0;
     }
 
-    /// <summary>A record that may fit a topic.</summary>
+    /// <summary>Generates a record that may match a topic.</summary>
     public byte[] Record(TopicConfiguration topic)
     {
         var form = random.Next(10) == 0 ? EnvelopeKind.List : random.Pick(topic.Envelope).Kind;
@@ -55,7 +55,7 @@ internal sealed class RandomJson
         return Take();
     }
 
-    /// <summary>Changes a little of some bytes, in ways that JSON often survives, and often does not.</summary>
+    /// <summary>Applies a small mutation that may or may not leave the JSON valid.</summary>
     public static byte[] Mutate(Random random, byte[] json)
     {
         if (json.Length == 0) return [(byte)random.Next(256)];
@@ -74,7 +74,7 @@ internal sealed class RandomJson
             case 4:
                 return [.. json, .. random.Pick(Parts)];
             case 5:
-                // A part of it once more, or in another's place.
+                // Duplicates a slice, or overwrites other bytes with it.
                 var from = random.Next(json.Length);
                 return [.. head, .. json.AsSpan(from, random.Next(Math.Min(24, json.Length - from) + 1)),
                     .. tail[(random.Next(2) * Math.Min(8, tail.Length))..]];

@@ -28,7 +28,7 @@ public class RecordReaderTests
             StationPaths = ["a", "b", "stationId", "a"] },
     ];
 
-    // With what was learnt from the records before.
+    // These readers keep the field names that they have cached from earlier records.
     private static readonly ConditionalWeakTable<TopicConfiguration, (FastItemReader Item, FieldLocator Locator)[]> Items = new();
 
     private static readonly string[][] Paths =
@@ -44,7 +44,7 @@ public class RecordReaderTests
     public void Random_records_are_split_as_they_say() => CheckSeeds(4_000, random =>
     {
         var topic = random.Pick(Topics);
-        // Names that were learnt long ago, from everybody's records, or from this record's neighbour alone.
+        // The cached field names come either from all earlier records or only from the preceding record.
         if (random.Next(2) == 0) topic = topic with { };
         Agree(topic, new RandomJson(random).Record(topic));
         return Agree(topic, new RandomJson(random).Record(topic));
@@ -192,7 +192,7 @@ public class RecordReaderTests
     {
         var split = new SplitRecord();
         var found = new JsonSlice[1];
-        // Topics of its own: what other tests have read of the shared ones may have filled their tables of names.
+        // Use copies of the topics, because other tests may have filled the name tables of the shared ones.
         var (meter, price) = (Meter with { }, DefaultTopics.All[DefaultTopics.Price] with { });
         var nested = Meter with { StationPaths = ["a.b", "stationId"] };
         var locator = new FieldLocator(["meterPower"]);
@@ -209,8 +209,8 @@ public class RecordReaderTests
     }
 
     /// <summary>
-    /// Splits a record, of which each item that names its station by itself has to be there, and holds both ways to read an item against each
-    /// other; true where it is JSON as machines write it.
+    /// Splits a record, checks that it yields every item that names its own station, and compares the two ways to read an item. Returns true if the record
+    /// is well-formed JSON.
     /// </summary>
     private static bool Agree(TopicConfiguration topic, byte[] record)
     {
@@ -225,7 +225,7 @@ public class RecordReaderTests
     private static IEnumerable<int> IndexesOf(SplitRecord split, SplitEvent part) =>
         part.IsScattered ? split.ItemIndexesOf(part).ToArray() : Enumerable.Range(part.Index, part.ItemCount);
 
-    // Where it is read as an item, it is one; and its members are where the reader finds them.
+    // Checks that a record that the fast path accepts is a single item, and that its fields are where the general reader finds them.
     private static int AgreeOnItem(TopicConfiguration topic, byte[] record, SplitRecord general)
     {
         var read = 0;
@@ -267,7 +267,7 @@ public class RecordReaderTests
         var locator = new FieldLocator(paths);
         var found = new JsonSlice[locator.SlotCount];
         var isObject = locator.TryLocate(json, found);
-        // What stands behind the object is not looked at.
+        // The locator does not inspect the bytes after the object.
         if (!IsJson(json) || !Utf8.IsValid(json)) return false;
         isObject.ShouldBe(!JsonText.HasLoneSurrogate(json) && ItemValidator.Kind(json) == JsonTokenType.StartObject, Shown(json));
         if (!isObject || ReferenceReader.HasRepeat(json)) return false;
@@ -295,7 +295,7 @@ public class RecordReaderTests
 
     private static string Shown(byte[] json) => $"{Encoding.UTF8.GetString(json)} = {Convert.ToHexString(json)}";
 
-    /// <summary>Runs a check of as many seeds; returns how often it was true.</summary>
+    /// <summary>Runs a check with the given number of seeds and returns how often it was true.</summary>
     private static int CheckSeeds(int count, Func<Random, bool> check)
     {
         var taken = 0;

@@ -165,7 +165,7 @@ public class RecordSplitterBadInputTests
 
     private static string Rejected(string topic, byte[] record) => Rejections(topic, record).Single();
 
-    /// <summary>The codes of a record of which nothing can be used.</summary>
+    /// <summary>Returns the rejection codes of a record that yields no station event.</summary>
     private static IEnumerable<string> Rejections(string topic, byte[] record)
     {
         var split = SampleRecords.Split(DefaultTopics.All[topic], record);

@@ -53,7 +53,7 @@ public class RecordSplitterTests
         Codes(Object, $$"""{"stationId":"x{{longest}}"}""").ShouldBe("0 invalid-id");
         Codes(Object, $$"""{"stationId":{{new string('9', 257)}}}""").ShouldBe("0 invalid-id");
         Codes(Object, $$"""{"stationId":"{{new string('x', 10_000)}}"}""").ShouldBe("0 invalid-id");
-        // 256 bytes written as escapes are six times as long, and still an id.
+        // An id of 256 bytes is still valid when escapes make its text six times as long.
         Split(Object, $$"""{"stationId":"{{string.Concat(Enumerable.Repeat("\\u0078", 256))}}"}""").Events.Single().StationText.ShouldBe(new string('x', 256));
     }
 
@@ -111,7 +111,7 @@ public class RecordSplitterTests
         Describe(pv, """{"stationId":"A"}""").ShouldBe("A x1 |");
         Describe(pv, """{"stationId":"A","photovoltaicMessage":[{"stationId":"B"}]}""").ShouldBe("B x1 |");
         Describe(pv, """{"stationId":"A","photovoltaicMessage":5}""").ShouldBe("A x1 |");
-        // "results" stands second, also where it comes first in the record.
+        // "results" is the second alternative, even if it comes first in the record.
         Describe(Output, """{"results":[{"station_id":"R"},1],"stations":[{"station_id":"S"}]}""").ShouldBe("S x1 |");
         Describe(Output, """{"results":[{"station_id":"R"}]}""").ShouldBe("R x1 |");
         Describe(DefaultTopics.All[DefaultTopics.Order], """[{"stationId":"A"},{"stationId":"A"}]""").ShouldBe("A x2 |");
@@ -177,6 +177,6 @@ public class RecordSplitterTests
     private static string Describe(TopicConfiguration topic, string record) => GoldenEnvelopeTests.Describe(Split(topic, record));
     private static string Text(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
 
-    /// <summary>The rejections of a record that gives no part.</summary>
+    /// <summary>Returns the rejections of a record that yields no station event.</summary>
     private static string Codes(TopicConfiguration topic, string record) => Describe(topic, record)[2..];
 }

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Records;
 /// </summary>
 internal static class ReferenceReader
 {
-    /// <summary>The items that name their station as it should be, with their indexes; none of what is not JSON.</summary>
+    /// <summary>Returns the items that have a valid station id, with their indexes. Returns none for invalid JSON.</summary>
     public static List<(int Index, string Station)> Items(TopicConfiguration topic, byte[] record)
     {
         List<(int, string)> items = [];
@@ -44,14 +44,14 @@ internal static class ReferenceReader
         return items;
     }
 
-    /// <summary>What stands at the end of a path, as it is written; empty where nothing does.</summary>
+    /// <summary>Returns the raw JSON at a path, or an empty string if there is none.</summary>
     public static string Member(byte[] json, string path)
     {
         TryParse(json, out var value);
         return Member(value, path, isExact: false) is { ValueKind: not JsonValueKind.Undefined } found ? found.GetRawText() : "";
     }
 
-    /// <summary>An object in it, at any level, has a member twice.</summary>
+    /// <summary>Returns whether an object at any level has a duplicate field.</summary>
     public static bool HasRepeat(byte[] json) => TryParse(json, out var value) && HasRepeat(value);
 
     private static bool HasRepeat(JsonElement value) => value.ValueKind switch
@@ -80,7 +80,7 @@ internal static class ReferenceReader
 
     private static readonly char[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(letter => (char)letter), '\u007f', '\uFEFF', '\u00A0', '\u3000'];
 
-    // Only ids that nobody doubts.
+    // Accepts only unambiguous ids.
     private static string? Station(TopicConfiguration topic, JsonElement item) =>
         topic.StationPaths.Select(path => Member(item, path, isExact: true)).Where(value => value.ValueKind != JsonValueKind.Undefined).Select(value =>
             value.ValueKind == JsonValueKind.String ? value.GetString()!

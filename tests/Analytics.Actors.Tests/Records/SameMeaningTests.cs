@@ -73,7 +73,7 @@ public class SameMeaningTests
         Describe(Object, """{"stationId":"a\u0001b"}""", "S1").ShouldBe("| 0 invalid-id");
         Describe(List, """[{"v":1},{"stationId":"A"},{"v":2}]""", "S1").ShouldBe("S1 x2, A x1 |");
         Describe(Object, """{"v":1}""", "{\"stationId\":\"S1\"}").ShouldBe("S1 x1 |");
-        // The value says what it is; the topic, that it is the station's all the same.
+        // The value shows that the key is a meter id. If the topic is keyed by station, the key is still used as the station id.
         var other = Split(Object, """{"meterId":"M1","v":1}""", "M1"u8.ToArray()).Rejected.ShouldHaveSingleItem().Reason;
         (other.Code, other.Detail).ShouldSatisfyAllConditions(reason => reason.Code.ShouldBe("no-id"), reason => reason.Detail.ShouldContain("M1"));
         Describe(Object with { Keyed = true }, """{"meterId":"M1","v":1}""", "M1").ShouldBe("M1 x1 |");

@@ -27,7 +27,7 @@ internal static class SampleRecords
             """{"stationId":"S1","sendTime":"2025-10-21 18:58:13","peakElectricFee":0.8,"flatElectricFee":0.7,"feeNo1":"01","feeNo3":"02"}""",
     };
 
-    /// <summary>A record taken apart, into an object of its own.</summary>
+    /// <summary>Splits a record into a new <see cref="SplitRecord"/>.</summary>
     public static SplitRecord Split(TopicConfiguration topic, ReadOnlyMemory<byte> record)
     {
         var split = new SplitRecord();

@@ -54,7 +54,7 @@ public class UnwrappingTests
         var split = SampleRecords.Split(configured, record);
         GoldenEnvelopeTests.Describe(split).ShouldBe("A x1 |");
         Encoding.UTF8.GetString(split.Items.Single().Span).ShouldBe(Value);
-        // Producers change one after the other.
+        // Unwrapped values are still accepted, because producers migrate one at a time.
         GoldenEnvelopeTests.Describe(SampleRecords.Split(configured, DefaultTopics.Bytes(Value))).ShouldBe("A x1 |");
 
         var rejected = SampleRecords.Split(Meter, record).Rejected.ShouldHaveSingleItem();
@@ -130,7 +130,7 @@ public class UnwrappingTests
             .ShouldBe("The record is not valid UTF-8 (probably truncated UTF-16). Configure the producer to write UTF-8.");
     }
 
-    // As Java's library writes it.
+    // Writes the block format of the Java snappy library.
     private static byte[] Blocks(byte[] value)
     {
         var block = Snappier.Snappy.CompressToArray(value);
@@ -150,7 +150,7 @@ public class UnwrappingTests
         split.Rejected.Single().Reason.Detail.ShouldStartWith("The value has a compression header but cannot be decompressed");
     }
 
-    /// <summary>The library has several exceptions for it; one of them is for a stream that needs a dictionary.</summary>
+    /// <summary>The libraries throw several exception types for such data, including one for a stream that needs a dictionary.</summary>
     [Fact]
     public void What_only_begins_as_a_compressed_value_is_a_dead_letter()
     {

@@ -41,7 +41,7 @@ public class DayTariffTests
     [Fact]
     public void More_prices_are_cut_at_the_widest_gaps_and_a_group_takes_its_lower_median()
     {
-        // 1.0 to 1.9 by tenths, 3.0 to 3.3, 5, 7.0 to 7.2, 9 six times: gaps of 1.1, 1.7, 2 and 1.8 cut five groups.
+        // The prices are 1.0 to 1.9 in tenths, 3.0 to 3.3, 5, 7.0 to 7.2, and 9 six times. The gaps of 1.1, 1.7, 2 and 1.8 separate five groups.
         string[] prices = ["1.0", "1.1", "1.2", "1.3", "1.4", "1.5", "1.6", "1.7", "1.8", "1.9", "3.0", "3.1", "3.2", "3.3", "5", "7.0", "7.1", "7.2", "9", "9",
             "9", "9", "9", "9"];
         var tariff = Write(prices);

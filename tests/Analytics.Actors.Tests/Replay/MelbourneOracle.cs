@@ -28,10 +28,10 @@ public sealed class MelbourneOracle
         "0 1 10 11 13 14 19 2 21 22 23 24 25 26 28 29 31 32 34 39 40 43 45 46 5 52 53 54 55 56 57 58 59 6 62 7 9".Split(' ');
 
     /// <summary>
-    /// The grid after the push at a midnight: 168 periods, the newest being the last hour before it. Periods before the
-    /// data begin are filled with zero.
+    /// Returns the grid after the push at a midnight. It has 168 periods and ends with the last hour before that midnight. Periods before the start of the
+    /// data are zero.
     /// </summary>
-    /// <param name="days">Whole days since the data's begin, 2023-04-01 00:00: the push is at that midnight.</param>
+    /// <param name="days">The midnight of the push, in whole days since the start of the data, 2023-04-01 00:00.</param>
     public ExpectedWindow Window(string station, int days)
     {
         var pushed = new DateTime(2023, 4, 1).AddDays(days);
@@ -47,10 +47,10 @@ public sealed class MelbourneOracle
     }
 
     /// <summary>
-    /// evaluation_model's numbers for that window with the prices in force at its end. Only for stations whose price does
-    /// not change within that day, so that the tariff of the replay is exact.
+    /// Returns the expected results of evaluation_model for that window, with the prices in force at its end. The revenue is computed only for stations
+    /// with a constant price on that day, for which the replayed tariff is exact.
     /// </summary>
-    /// <param name="priceDays">Whole days at which the prices in force were published; null: the same midnight.</param>
+    /// <param name="priceDays">The day on which the prices in force were published, or null for the same midnight.</param>
     public ExpectedEvaluation Evaluation(string station, int days, int? priceDays = null)
     {
         var load = Window(station, days).OutputPowerPerStationAvg.Select(text => double.Parse(text, CultureInfo.InvariantCulture)).ToList();
@@ -61,14 +61,16 @@ public sealed class MelbourneOracle
             peak = Math.Max(peak, kilowatts);
         }
 
-        // At a midnight the new day's prices are published before the grid; after the last day the last prices stay.
+        // At midnight, the new day's prices are published before the grid. After the last day, the last prices remain in force.
         var day = Math.Min(priceDays ?? days, times.Count / 24 - 1);
         var prices = price[station].Skip(day * 24).Take(24).Distinct().ToList();
         double? revenue = prices.Count == 1 ? energy * double.Parse(prices[0], CultureInfo.InvariantCulture) : null;
         return new ExpectedEvaluation(energy, energy / 168, peak, energy == 0 ? null : peak / (energy / 168), revenue);
     }
 
-    /// <summary>The calendar published at that midnight: a week back to a week on, Victoria's public holidays, weekends.</summary>
+    /// <summary>
+    /// Returns the calendar that is published at that midnight. It covers one week in each direction, with Victoria's public holidays and weekends.
+    /// </summary>
     public static IReadOnlyList<(string Date, bool IsHoliday, bool IsWeekend)> Calendar(int days)
     {
         string[] holidays = ["2023-04-07", "2023-04-10", "2023-04-25", "2023-06-12", "2023-09-29"];
@@ -80,7 +82,9 @@ public sealed class MelbourneOracle
         })];
     }
 
-    /// <summary>Grid capacities, kW: the ceiling of the largest plug-hours in an hour times the average power of a plug.</summary>
+    /// <summary>
+    /// Returns the grid capacities in kW. Each is the largest number of plug-hours in an hour, rounded up, times the average power of a plug.
+    /// </summary>
     public IReadOnlyDictionary<string, double> GridCapacities()
     {
         var plugHours = Load(Path.Combine(dataDirectory, "charged_mel_duration.csv.gz"), null);

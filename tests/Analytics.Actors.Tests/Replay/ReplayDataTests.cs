@@ -71,7 +71,7 @@ public class ReplayDataTests
     [SharedDataFact]
     public void Nothing_is_read_further_than_it_is_asked_for()
     {
-        // The whole span at one push an hour is 2.6 GB: the first records must not wait for it.
+        // The whole span with hourly pushes has 2.6 GB, so the first records must not wait for the rest.
         Read(new ReplayOptions { Boulder = true }).Take(3).Count().ShouldBe(3);
         Read(new ReplayOptions()).First().Topic.ShouldBe("SCHEDULE-STATION-PARAM");
     }
@@ -218,7 +218,7 @@ public class ReplayDataTests
         Encoding.UTF8.GetString(epfl[1].Key!).ShouldBe("epfl-l3");
 
         var boulder = Read(new ReplayOptions { Melbourne = false, Boulder = true }).ToList();
-        // One of the 24,081 ends before it starts.
+        // One of the 24,081 sessions ends before it starts.
         boulder.Count.ShouldBe(24_080);
         var first = boulder.Single(order => Json(order).GetProperty("transactionSerialNo").GetString() == "1");
         // 6.706 kWh in 1:28:11 = 5291 s: 4.5627... kW.

@@ -27,7 +27,7 @@ public sealed class SavedFileTests : IDisposable
 
     public void Dispose() => folder.Delete(true);
 
-    /// <summary>Each way to save a text that says itself what it is.</summary>
+    /// <summary>The file formats whose encoding can be detected with certainty.</summary>
     public static TheoryData<string> CertainWays =>
         ["utf-8", "utf-8 bom", "utf-16 bom", "utf-16be bom", "utf-16", "utf-16be", "utf-32 bom", "gb18030 bom", "crlf", "cr", "joined", "joined bom"];
 
@@ -118,7 +118,7 @@ public sealed class SavedFileTests : IDisposable
         (await Trace(Convert.FromHexString("89504E470D0A1A0A0000000D49484452"))).Code.ShouldBe(2);
     }
 
-    /// <summary>Records as people edit them, each standing for METER's stations A and B.</summary>
+    /// <summary>Templates of hand-edited files. Each contains the METER records of stations A and B.</summary>
     public static TheoryData<string> Edited => new(
         "A\nB", "A,\nB,", "[A, B]", "[\nA,\nB,\n]\n", "A B", "\uFEFFA\n\uFEFFB", "A\u2028B", "A\u2029\u0085B", "\u00A0A\u3000\n\u2003B",
         "\t A \n\n\n \u200B\nB\n\n",
@@ -228,7 +228,7 @@ public sealed class SavedFileTests : IDisposable
         return await CommandRun.RunAsync(["trace", "--records", File("records.jsonl"), "--pipeline", File("trace.json"), .. options]);
     }
 
-    // The stations whose records are applied.
+    // Returns the stations whose records are applied.
     private async Task<IEnumerable<string>> Traced(byte[] records, params string[] options)
     {
         var run = await Trace(records, options);

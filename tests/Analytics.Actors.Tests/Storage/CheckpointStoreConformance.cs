@@ -409,8 +409,8 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(1)] // repeated
-    [InlineData(3)] // one is missing
+    [InlineData(1)] // A repeated number.
+    [InlineData(3)] // A skipped number.
     [InlineData(0)]
     public async Task Another_number_than_the_next_is_fenced(long number)
     {

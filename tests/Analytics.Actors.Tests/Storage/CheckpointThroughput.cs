@@ -9,10 +9,7 @@ using Xunit.Abstractions;
 
 namespace Analytics.Actors.Tests.Storage;
 
-/// <summary>
-/// How fast group commits are: 16 shards, 4,000 small rows in a transaction, most of them updates of entities in random
-/// order.
-/// </summary>
+/// <summary>Measures group commit throughput with 16 shards and 4,000 small rows per transaction. Most rows are entity updates in random order.</summary>
 [Trait("Tier", "Performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class CheckpointThroughput(ITestOutputHelper output, PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
@@ -26,13 +23,13 @@ public sealed class CheckpointThroughput(ITestOutputHelper output, PostgreSqlSer
         (await Measure(new SqliteCheckpointStore(file.Path), EntitiesPerCommit, OutputsPerCommit)).ShouldBeGreaterThan(150_000);
     }
 
-    /// <summary>The same rows over a socket to a server on the same machine, which takes a processor of its own.</summary>
+    /// <summary>Writes the same rows over a socket to a local server, which needs its own processor.</summary>
     [Fact]
     public async Task Small_rows_a_second_through_postgresql() =>
         (await Measure(new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(server.NewSchema())), EntitiesPerCommit, OutputsPerCommit)).ShouldBeGreaterThan(
             25_000);
 
-    /// <summary>What a commit costs that has next to nothing to write: the round trips and the server's disk.</summary>
+    /// <summary>Measures the fixed cost of an almost empty commit: the round trips and the server's disk flush.</summary>
     [Fact]
     public async Task A_small_commit_through_postgresql() =>
         (await Measure(new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(server.NewSchema())), 1, 1)).ShouldBeGreaterThan(1_000);

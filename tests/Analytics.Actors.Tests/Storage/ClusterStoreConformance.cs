@@ -9,7 +9,7 @@ public abstract partial class CheckpointStoreConformance
 {
     private IClusterStore Cluster => (IClusterStore)Store;
 
-    /// <summary>Moves the store's clock, as the nodes' rows see it.</summary>
+    /// <summary>Increases the age of all node rows, as if the store's clock had advanced.</summary>
     protected abstract Task AgeNodesAsync(long ms);
 
     [Fact]
@@ -45,7 +45,7 @@ public abstract partial class CheckpointStoreConformance
     {
         await Cluster.RegisterAsync(Node("twin", "first"), default);
         (await Cluster.RegisterAsync(Node("twin", "second") with { Address = "http://second" }, default)).Single().Entry.Session.ShouldBe("second");
-        // Whatever the earlier one says of itself, and however often.
+        // The earlier process cannot regain the row, whatever it writes and however often.
         for (var again = 0; again < 2; again++)
         {
             var told = (await Cluster.RegisterAsync(Node("twin", "first") with { State = NodeState.Starting, StartedMs = long.MaxValue },
@@ -89,7 +89,7 @@ public abstract partial class CheckpointStoreConformance
             .ShouldBe([CheckpointOutcome.Fenced, CheckpointOutcome.Committed, CheckpointOutcome.Fenced]);
         (await Read(Zero, EntityKind.Global)).ShouldAllBe(text => text.Contains("before"));
         (await Cluster.ReadOwnersAsync(default)).Select(owner => owner.Owner).ShouldBe(["", "other", "", ""]);
-        // Not released in order: the next owner is careful with what the frozen one may have begun.
+        // The shard was not released gracefully, so the next owner uses write-ahead attempts for calls that the frozen node may have begun.
         var next = await Store.TakeOverAsync(Zero, "next", default);
         (next.Epoch, next.CheckpointNumber, next.ReleasedGracefully).ShouldBe((new Epoch(3), 1, false));
     }
@@ -116,7 +116,7 @@ public abstract partial class CheckpointStoreConformance
         await Cluster.RegisterAsync(Node("gone", "a") with { State = NodeState.Left }, default);
         await Cluster.FenceNodeAsync("gone", "ann", default);
         (await Cluster.ReadNodesAsync(default)).Single().Entry.State.ShouldBe(NodeState.Left);
-        // Shards that nobody ever owned belong to no node.
+        // Shards that were never owned have an empty owner, which must not match a node.
         await Should.ThrowAsync<ArgumentException>(async () => await Cluster.FenceNodeAsync("", "ann", default));
         (await Cluster.ReadOwnersAsync(default)).Select(owner => owner.Epoch.Value).ShouldBe([2, 0, 0, 0]);
     }

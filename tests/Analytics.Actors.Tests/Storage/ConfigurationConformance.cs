@@ -52,7 +52,7 @@ public abstract partial class CheckpointStoreConformance
         (await Commit(0, 2, 1, Meters, 200)).ShouldBe(CheckpointOutcome.Outdated);
         (await Store.TakeOverAsync(new ShardId(1), "node", default)).MinVersion.ShouldBe(2);
         (await Commit(0, 2, 2, Meters, 200)).ShouldBe(CheckpointOutcome.Committed);
-        // One that takes nothing apart otherwise is asked of nobody.
+        // A version that does not change the routing does not make checkpoints outdated.
         await Apply(2, "3");
         (await Commit(0, 3, 2, Meters, 201)).ShouldBe(CheckpointOutcome.Committed);
         await Apply(3, "4", reroutes: true);
@@ -109,7 +109,7 @@ public abstract partial class CheckpointStoreConformance
         })).ToList();
         await Task.WhenAll([applying, .. readers]);
         var all = await Store.ReadRulesAsync([.. Enumerable.Range(0, 100).Select(partition => new SourcePartition("METERS", 0, partition))], default);
-        // Whoever came first, a partition's list has no hole.
+        // In any interleaving, a partition's version list has no gaps.
         foreach (var one in all)
             one.Rules.Select(rules => rules.Version)
                 .ShouldBe(Enumerable.Range((int)one.Rules[0].Version, 22 - (int)one.Rules[0].Version).Select(version => (long)version));

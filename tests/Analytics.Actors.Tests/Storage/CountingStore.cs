@@ -12,13 +12,13 @@ internal sealed class CountingStore(ICheckpointStore store, CountingStore.Counts
         /// <summary>Called when a takeover begins.</summary>
         public Action? TakeOverStarted { get; init; }
 
-        /// <summary>Rows of stations and windows that takeovers gave.</summary>
+        /// <summary>The number of station and window rows that takeovers returned.</summary>
         public int TakenOver { get; set; }
 
-        /// <summary>Rows of stations and windows that were read for stations that somebody needed.</summary>
+        /// <summary>The number of station and window rows that were loaded on demand.</summary>
         public int Loaded { get; set; }
 
-        /// <summary>Rows that a search for owed calls and timers read.</summary>
+        /// <summary>The number of rows that scans for pending calls and timers read.</summary>
         public int Searched { get; set; }
     }
 

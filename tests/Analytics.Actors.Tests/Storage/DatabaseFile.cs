@@ -5,12 +5,10 @@ internal sealed class DatabaseFile : IDisposable
 {
     private readonly DirectoryInfo directory = Directory.CreateTempSubdirectory("analytics-store-");
 
-    /// <summary>In a directory that does not exist yet.</summary>
+    /// <summary>The path of the database file, in a directory that does not exist yet.</summary>
     public string Path => System.IO.Path.Combine(directory.FullName, "data", "checkpoints.db");
 
-    /// <summary>
-    /// What a machine that lost its power at this moment would find: the file and its log, without the shared memory.
-    /// </summary>
+    /// <summary>Copies the files that would survive a power loss at this moment: the database and its WAL, but not the shared memory file.</summary>
     public string CopyAsAfterPowerLoss()
     {
         var copy = System.IO.Path.Combine(Directory.CreateDirectory(System.IO.Path.Combine(directory.FullName, Guid.NewGuid().ToString("n"))).FullName,

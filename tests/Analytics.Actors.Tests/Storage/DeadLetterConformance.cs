@@ -39,7 +39,7 @@ public abstract partial class CheckpointStoreConformance
     public async Task Letters_are_listed_from_the_newest_page_by_page_and_read_by_number()
     {
         var epochs = new[] { await TakeOver(Zero), await TakeOver(One) };
-        // Two shards, times that meet, and one that runs back.
+        // The data covers two shards, equal timestamps and a timestamp that goes backwards.
         await Commit(
             Checkpoint(Zero, epochs[0].Epoch.Value, 1) with { DeadLettersAdded = [Letter(Zero, 1, 10), Letter(Zero, 2, 30), Letter(Zero, 10, 20)] },
             Checkpoint(One, epochs[1].Epoch.Value, 1) with { DeadLettersAdded = [Letter(One, 1, 20), Letter(One, 2, 40)] });
@@ -139,7 +139,7 @@ public abstract partial class CheckpointStoreConformance
         (await Ids(Zero, DeadLetterFilter.All, 0, 10)).ShouldBe(["0-3", "0-4", "0-5", "0-6", "0-7", "0-8", "0-9"]);
         await Commit(Checkpoint(Zero, zero.Epoch.Value, 3) with { DeadLettersExpired = new DeadLetterExpiry(4, 70, 2) });
         (await Ids(Zero, DeadLetterFilter.All, 0, 10)).ShouldBe(["0-6", "0-7", "0-8", "0-9"]);
-        // A letter that is added and too old at once does not stay.
+        // A dead letter that is already too old expires in the checkpoint that adds it.
         await Commit(Checkpoint(Zero, zero.Epoch.Value, 4) with { DeadLettersAdded = [Letter(Zero, 10, 1)], DeadLettersExpired = new DeadLetterExpiry(1, 70, 9) });
         (await Ids(Zero, DeadLetterFilter.All, 0, 10)).ShouldBe(["0-7", "0-8", "0-9"]);
         (await Ids(One, DeadLetterFilter.All, 0, 10)).ShouldBe(["1-1"]);
@@ -167,7 +167,7 @@ public abstract partial class CheckpointStoreConformance
     private async Task<IReadOnlyList<string>> Ids(ShardId shard, DeadLetterFilter filter, long above, int limit) =>
         [.. (await Store.ReadDeadLettersAsync(shard, filter, above, limit, default)).Select(letter => letter.Id.ToString())];
 
-    // All but the bytes' identity: a record compares memory by reference.
+    // A record compares memory by reference, so the bytes are printed separately.
     private static string Print(StoredDeadLetter stored) =>
         $"{stored with { Letter = stored.Letter with { Bytes = default } }} {Convert.ToHexString(stored.Letter.Bytes.Span)}";
 }

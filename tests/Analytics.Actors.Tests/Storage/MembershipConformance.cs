@@ -69,7 +69,7 @@ public abstract partial class CheckpointStoreConformance
         (await Cluster.LeaseAsync("b1", Lease, default)).ShouldBeFalse();
         (await Cluster.LeaseAsync("a1", Lease, default)).ShouldBeTrue();
         (await Cluster.ReadNodesAsync(default)).Select(row => row.Removed).ShouldBe(["", "b1"]);
-        // Its next incarnation is another member.
+        // The node's next incarnation is a different member.
         var again = await Join("b", Member("b", "") with { Address = "b2" });
         again.Single(row => row.Entry.Node == "b").Removed.ShouldBe("b1");
         await Cluster.ReleaseLeaseAsync("a1", default);

@@ -13,10 +13,10 @@ public abstract class MigrationConformance
 
     private protected abstract CheckpointStore Connect();
 
-    /// <summary>Does something in the database that no store does.</summary>
+    /// <summary>Runs an operation directly on the database, bypassing the store.</summary>
     private protected abstract Task<T> UseAsync<T>(Func<StoreSession, ValueTask<T>> work);
 
-    /// <summary>A query for the number of tables.</summary>
+    /// <summary>A query that returns the number of tables.</summary>
     private protected abstract string CountTables { get; }
 
     [Fact]
@@ -74,7 +74,7 @@ public abstract class MigrationConformance
     [Fact]
     public async Task A_migration_that_fails_leaves_nothing_behind()
     {
-        // The last table of the first step is there already, and is not ours.
+        // A foreign table has the name of the last table in the first migration.
         await RunAsync("CREATE TABLE source (something text)");
         await Should.ThrowAsync<StoreUnavailableException>(OpenAsync);
         (await AskAsync(CountTables)).ShouldBe(1);

@@ -49,7 +49,7 @@ public class PostgreSqlAddressTests
     public void Programs_of_PostgreSQL_are_told_the_same(string text, string expected) =>
         string.Join(' ', PostgreSqlAddress.Parse(text).Variables().Select(variable => $"{variable.Key}={variable.Value}")).ShouldBe(expected);
 
-    /// <summary>libpq knows no certificates but those that it is told; Npgsql takes the system's.</summary>
+    /// <summary>libpq trusts only the certificates that it is given, whereas Npgsql uses the system's trust store.</summary>
     [Fact]
     public void They_trust_whom_the_system_trusts_where_no_certificate_is_named() =>
         PostgreSqlAddress.Parse("postgres://u@h/d?sslmode=verify-full").Variables()

@@ -29,7 +29,7 @@ public sealed class PostgreSqlCheckpointStoreTests(PostgreSqlServer server) : Ch
         await other.OpenAsync();
         await using var transaction = await other.BeginTransactionAsync();
         await using var migration = other.CreateCommand();
-        // The lock of migrations, and a statement that takes longer than the lock timeout; that long a transaction may stand still, too.
+        // Hold the migration lock while a statement runs longer than the lock timeout. A transaction may idle only for that timeout too.
         migration.CommandText = $"SELECT pg_advisory_xact_lock({0x616e616c79746963})";
         await migration.ExecuteNonQueryAsync();
         var pinning = store.PinRulesAsync([new RoutingRule("a", "b")], default).AsTask();

@@ -12,11 +12,11 @@ namespace Analytics.Actors.Tests.Storage;
 [Trait("Tier", "Full")]
 public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IAsyncLifetime
 {
-    // As it ends on the wire; every transaction begins with READ COMMITTED.
+    // The NUL terminator distinguishes COMMIT from the READ COMMITTED that starts every transaction.
     private const string CommitMessage = "COMMIT\0";
     private static readonly ShardId Zero = new(0), One = new(1);
 
-    // For the tests whose fault is silence. The others do not depend on how busy the machine is.
+    // Short timeouts for tests with an unresponsive server. The other tests use long timeouts, so that machine load cannot affect them.
     private static readonly PostgreSqlStoreOptions Impatient = new() { CommandTimeout = TimeSpan.FromSeconds(5), LockTimeout = TimeSpan.FromSeconds(1) };
     private static readonly TimeSpan NotForEver = Waiting.Timeout;
     private readonly PostgreSqlServer server;
@@ -102,7 +102,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         store = await Open(proxy.Port, Impatient);
         proxy.When("UPDATE shard", TcpProxy.Fault.Silence);
         await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second").WaitAsync(NotForEver));
-        // New connections are not answered either.
+        // New connections get no response either.
         await Task.WhenAll(
             Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default).AsTask().WaitAsync(NotForEver)),
             Should.ThrowAsync<StoreUnavailableException>(async () => await store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default).AsTask()
@@ -146,7 +146,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         await TheTruthIs(2, "again", "first");
     }
 
-    /// <summary>So a server answers whose wait for its standbys was cancelled: committed here, perhaps not there.</summary>
+    /// <summary>A server sends this warning when its wait for standbys is cancelled. The commit is local and may not be replicated.</summary>
     [Fact]
     public async Task A_commit_that_is_answered_with_a_warning_is_unknown()
     {
@@ -201,7 +201,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         store = await Open(server.Port, Impatient);
         var next = await Open(server.Port, PostgreSqlServer.Patient);
         RecoveredShard? taken = null;
-        // Frozen: it asks nothing more until the next owner has the shard.
+        // Freeze the owner, so that it sends nothing until the next owner has the shard.
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1,
             () => taken = Eventually(() => next.TakeOverAsync(Zero, "next", default).AsTask()).GetAwaiter().GetResult());
         await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
@@ -374,7 +374,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     private Task<IReadOnlyList<CheckpointOutcome>> Commit(long number, string key) => store.CommitAsync([Checkpoint(number, Station(key))], default).AsTask();
 
-    /// <summary>What the next owner finds, on a way of its own.</summary>
+    /// <summary>Asserts the state that the next owner finds over its own direct connection.</summary>
     private async Task TheTruthIs(long number, params string[] stations)
     {
         var next = await Open(server.Port, PostgreSqlServer.Patient);
@@ -385,7 +385,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
             .ContinueWith(commit => commit.IsFaulted ? CheckpointOutcome.Fenced : commit.Result[0], TaskScheduler.Default)).ShouldBe(CheckpointOutcome.Fenced);
     }
 
-    /// <summary>Something that the server does inside COMMIT of every transaction that changes a shard.</summary>
+    /// <summary>Makes the server run the statements during the COMMIT of every transaction that changes a shard.</summary>
     private void AtCommit(string statements)
     {
         server.Execute($"CREATE FUNCTION {schema}.at_commit() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {statements}; RETURN NULL; END $$");

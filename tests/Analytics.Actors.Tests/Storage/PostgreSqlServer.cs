@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// </summary>
 public sealed class PostgreSqlServer : IDisposable
 {
-    /// <summary>For tests that are not about limits: on a busy machine a transaction may stand still for longer than a cluster would bear.</summary>
+    /// <summary>Long timeouts for tests that do not test timeouts. On a busy machine, a transaction may stall for longer than a cluster would allow.</summary>
     internal static readonly PostgreSqlStoreOptions Patient = new() { CommandTimeout = TimeSpan.FromMinutes(3), LockTimeout = TimeSpan.FromMinutes(2) };
 
     /// <summary>The connection string setting that replaces the store's connect timeout of five seconds.</summary>
@@ -39,8 +39,8 @@ public sealed class PostgreSqlServer : IDisposable
         Start();
     }
 
-    /// <summary>A server in a network namespace, which this process still reaches by its socket.</summary>
-    /// <param name="host">The address that it listens on; any host of 198.18.0.0/15 may sign in.</param>
+    /// <summary>Starts a server in a network namespace. This process reaches the server through its Unix socket.</summary>
+    /// <param name="host">The address to listen on. Any host in 198.18.0.0/15 may connect.</param>
     public static PostgreSqlServer StartIn(string networkNamespace, string host) => new(host, networkNamespace);
 
     /// <summary>Reserved until disposal, so a restarted server gets the same port. A network namespace has its own ports and uses the default.</summary>
@@ -48,8 +48,8 @@ public sealed class PostgreSqlServer : IDisposable
 
     private string Data => Path.Combine(folder.FullName, "data");
 
-    /// <summary>A connection string for a schema of this name, which is made where it is missing.</summary>
-    /// <param name="port">Another port than the server's, for a proxy in front of it.</param>
+    /// <summary>Returns a connection string for the named schema, and creates the schema if it is missing.</summary>
+    /// <param name="port">The port of a proxy in front of the server, or null for the server's port.</param>
     public string Schema(string name, int? port = null)
     {
         Execute($"CREATE SCHEMA IF NOT EXISTS \"{name}\"");
@@ -58,7 +58,7 @@ public sealed class PostgreSqlServer : IDisposable
 
     public string NewSchema() => Schema($"test_{Guid.NewGuid():n}");
 
-    /// <summary>Makes a schema, and connects to it as often as it is called, each time under the same name: a store finds other nodes by it.</summary>
+    /// <summary>Creates a schema and returns a factory of stores for it. All stores share one application name, by which a store detects other nodes.</summary>
     internal Func<PostgreSqlCheckpointStore> NewDatabase()
     {
         var name = $"test_{Guid.NewGuid():n}";
@@ -66,7 +66,7 @@ public sealed class PostgreSqlServer : IDisposable
         return () => new PostgreSqlCheckpointStore(address, Patient);
     }
 
-    /// <summary>Runs a statement as an administrator, in no schema of a test; returns its first value.</summary>
+    /// <summary>Runs a statement as an administrator, outside any test schema, and returns its first value.</summary>
     public object? Execute(string sql)
     {
         using var connection = new NpgsqlConnection(Administration + $";Pooling=false;{ConnectTimeout};Command Timeout=180");
@@ -79,10 +79,10 @@ public sealed class PostgreSqlServer : IDisposable
     public void Start() => RunServerTool("pg_ctl", "start", "-w", "-t", "180", "-s", "-D", Data, "-l", Path.Combine(folder.FullName, "log"), "-o",
         $"-p {Port} -c listen_addresses={host} -c unix_socket_directories={folder.FullName} -c max_connections=60 -c log_min_messages=warning");
 
-    /// <param name="mode">fast: as an administrator does it; immediate: as a crash does.</param>
+    /// <param name="mode">"fast" for an administrative shutdown, or "immediate" to simulate a crash.</param>
     public void Stop(string mode) => RunServerTool("pg_ctl", "stop", "-w", "-t", "180", "-s", "-D", Data, "-m", mode);
 
-    /// <summary>Makes it a standby, which takes no writes.</summary>
+    /// <summary>Restarts the server as a read-only standby.</summary>
     public void Follow()
     {
         File.WriteAllText(Path.Combine(Data, "standby.signal"), "");
@@ -105,13 +105,13 @@ public sealed class PostgreSqlServer : IDisposable
         }
     }
 
-    /// <summary>How this process reaches the server, wherever that runs.</summary>
+    /// <summary>The connection string by which this process reaches the server, even in a network namespace.</summary>
     public string Administration => Address(networkNamespace is null ? host : folder.FullName, Port);
 
     private static string Address(string host, int port) =>
         string.Create(CultureInfo.InvariantCulture, $"Host={host};Port={port};Username={User};Database=postgres;SSL Mode=Disable");
 
-    // Debian keeps the server's programs out of PATH, a folder for each version.
+    // Debian installs the server's programs outside PATH, in one folder per version.
     private static string FindBinaries()
     {
         const string Versions = "/usr/lib/postgresql";

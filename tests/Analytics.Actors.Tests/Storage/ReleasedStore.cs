@@ -20,7 +20,7 @@ internal sealed class ReleasedStore : IDisposable
     private readonly DatabaseFile? file;
     private readonly string address = "";
 
-    /// <param name="name">A file of the folder Released: .db.gz for SQLite, .sql.gz for PostgreSQL.</param>
+    /// <param name="name">A file in the Released folder: .db.gz for SQLite, or .sql.gz for PostgreSQL.</param>
     public ReleasedStore(string name, PostgreSqlServer server)
     {
         var packed = Path.Combine(Repository.Root, "tests", "Analytics.Actors.Tests", "Storage", "Released", name);
@@ -40,14 +40,14 @@ internal sealed class ReleasedStore : IDisposable
             Run(Encoding.UTF8.GetString(Unpack(packed)));
         }
 
-        // They ended long ago, also for a machine whose clock is behind the one that the release ran on.
+        // The release's nodes must appear long stopped, even if this machine's clock is behind the clock that the release ran on.
         NodesSeen(DateTimeOffset.UnixEpoch);
     }
 
-    /// <summary>The release's nodes were heard of last at this time.</summary>
+    /// <summary>Sets the time of the last heartbeat of the release's nodes.</summary>
     public void NodesSeen(DateTimeOffset last) => Run($"UPDATE cluster_node SET seen_ms = {last.ToUnixTimeMilliseconds()}");
 
-    /// <summary>The store is a <see cref="Core.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/> too.</summary>
+    /// <summary>Returns a store, which is also a <see cref="Core.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/>.</summary>
     public ICheckpointStore Connect() =>
         file is null ? new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address), PostgreSqlServer.Patient) : new SqliteCheckpointStore(file.Path);
 
@@ -63,7 +63,7 @@ internal sealed class ReleasedStore : IDisposable
         return tables;
     }
 
-    /// <summary>Rows as the database's own client reads them.</summary>
+    /// <summary>Reads rows directly with the database's client library.</summary>
     public List<object[]> Rows(string sql)
     {
         using var connection = Open();
@@ -119,9 +119,7 @@ internal sealed class ReleasedStore : IDisposable
             : "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite_%'")
         .ConvertAll(row => (string)row[0]);
 
-    /// <summary>
-    /// A row as a line, the same for both databases: one has text and numbers where the other has bytes and truth values.
-    /// </summary>
+    /// <summary>Formats a row identically for both databases. One database has text and numbers where the other has bytes and booleans.</summary>
     public static string Line(params object?[] row) => string.Join(" | ", row.Select(value => value switch
     {
         null or DBNull => "none",

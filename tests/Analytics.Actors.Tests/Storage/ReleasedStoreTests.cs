@@ -25,23 +25,23 @@ namespace Analytics.Actors.Tests.Storage;
 /// </summary>
 public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
-    /// <summary>After an orderly stop, and then renewed as after a restored backup.</summary>
+    /// <summary>A database that was stopped gracefully and then renewed, as after a restored backup.</summary>
     private const string Stopped = "9b3b363-stopped.db.gz";
 
-    /// <summary>Of the next format, after an orderly stop.</summary>
+    /// <summary>A database in the next format, stopped gracefully.</summary>
     private const string StoppedLater = "cff4746-stopped.db.gz";
 
-    /// <summary>From nodes killed at work.</summary>
+    /// <summary>Databases of nodes that were killed under load.</summary>
     private const string Killed = "9b3b363-killed.db.gz", KilledOnServer = "9b3b363-killed.sql.gz";
 
-    /// <summary>Of the second release.</summary>
+    /// <summary>Databases of the second release.</summary>
     private const string SecondStopped = "777a7d7-stopped.db.gz", SecondKilled = "777a7d7-killed.db.gz";
 
-    /// <summary>Of the third release.</summary>
+    /// <summary>Databases of the third release.</summary>
     private const string ThirdStopped = "85c1fdb2-stopped.db.gz", ThirdKilled = "85c1fdb2-killed.db.gz",
         ThirdStoppedOnServer = "85c1fdb2-stopped.sql.gz", ThirdKilledOnServer = "85c1fdb2-killed.sql.gz";
 
-    /// <summary>Of the fourth release.</summary>
+    /// <summary>Databases of the fourth release.</summary>
     private const string FourthStopped = "978e3610-stopped.db.gz", FourthKilled = "978e3610-killed.db.gz",
         FourthStoppedOnServer = "978e3610-stopped.sql.gz", FourthKilledOnServer = "978e3610-killed.sql.gz";
 
@@ -152,7 +152,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         calls.ShouldAllBe(call => call.Input["_data_quality"]!["missing_topics"]!.AsArray().Count == 0);
         calls.ShouldAllBe(call => call.Input["outputPowerPerGunAvg"]!.AsArray().Count(hour => hour!.AsArray().Any(power => (double)power! > 0)) > 150);
 
-        // Every batch ends, by its deadline where answers were lost with the logs, or had ended and is kept for late answers.
+        // Every batch either ends, by its deadline if outcomes were lost with the logs, or had already ended and is retained for late outcomes.
         var ended = node.Events.Select(happened => happened switch
         {
             BatchCompleted batch => new BatchKey(batch.Module, batch.BatchId),
@@ -185,7 +185,8 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             foreach (var entry in shards.SelectMany(shard => shard.Outbox).Where(entry => entry.Destination.Topic == Returned).ToList())
             {
                 stations.AddRange(JsonNode.Parse(entry.Value)!["stations"]!.AsArray().Select(station => (string)station!["station_id"]!));
-                // Whoever sent it did not hear that it had arrived, and sent it again. Under its own name a shard may have read it before its end.
+                // The sender missed the acknowledgement and resent the record. A new origin is needed, because a shard may have read the original before it
+                // stopped.
                 var origin = new Origin(identity.StoreId, new ShardId(0), entry.Destination.Partition, offset).ToString();
                 for (var copy = 0; copy < 2; copy++)
                     outputs.Route(new LogRecord(entry.Destination, offset++, entry.TimestampMs, entry.Value, entry.Key, origin), 0, new long[count]);
@@ -255,20 +256,20 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         return ((string)row[0], (int)Number(row[1]));
     }
 
-    /// <summary>The one station that an operator had paused.</summary>
+    /// <summary>Returns the only station that an operator had paused.</summary>
     private static string Paused(List<object[]> entities) => Line(entities.Where(row => (EntityKind)Number(row[1]) == EntityKind.Station)
         .Where(row => StationRows.IsPaused(new EntityState(EntityKind.Station, "", (byte[])row[3]))).ShouldHaveSingleItem()[2]);
 
     private static long Number(object value) => Convert.ToInt64(value, CultureInfo.InvariantCulture);
 
-    /// <summary>All that the store's own methods give, as rows of the release's tables: every column in its place.</summary>
+    /// <summary>Reads everything through the store's methods, and formats it as rows of the release's tables with the same column order.</summary>
     private static async Task<Dictionary<string, List<string>>> ReadAsync(
         ICheckpointStore store, StoreIdentity identity, long schema, Dictionary<string, List<object[]>> left)
     {
         var cluster = (IClusterStore)store;
         var described = await ((IStoreAdministration)store).DescribeAsync(default);
         described.StoreId.ShouldBe(identity.StoreId);
-        // Shards that read their sources themselves.
+        // Since the second release, shards read their sources themselves.
         var isSecond = left["shard"][0].Length > 6;
         if (schema >= Migrations.ChangeLog)
         {
@@ -289,7 +290,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             ["dead_letter"] = [],
         };
 
-        // Before anybody takes a shard over, which changes its row.
+        // Read the nodes before any takeover, because a takeover changes the stored rows.
         const int Superseded = 2, Seen = 14;
         var knowsMembers = left["cluster_node"][0].Length > Seen + 1;
         var nodes = await cluster.ReadNodesAsync(default);
@@ -297,7 +298,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             && (isSecond || node.Entry.Member.Address == ""));
         foreach (var row in left["cluster_node"])
         {
-            // The store tells how long ago a node was seen, by a clock that goes on.
+            // The store returns only a node's age, which changes with the clock, so this column is not compared.
             row[Seen] = "seen";
             row[Superseded] = "";
         }
@@ -318,7 +319,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             taken.Epoch.Value.ShouldBe(shard.Epoch.Value + 1);
             taken.ReleasedGracefully.ShouldBe(shard.ReleasedInOrder);
             var id = shard.Shard.Value;
-            // More by each step that ended every earlier owner's commits.
+            // Each migration that fenced earlier owners has raised the epoch by one.
             tables["shard"].Add(
                 Line(id, shard.Epoch.Value - raised, taken.CheckpointNumber, shard.Owner, shard.ReleasedInOrder, taken.ShardState)
                     + (isSecond ? $" | {taken.MinVersion}" : ""));
@@ -353,11 +354,11 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
             source.Partition.Topic, source.Partition.Partition, source.PartitionCount, source.Incarnation, source.GapFrom, source.GapTo, source.GapReason,
             source.Next, source.LastTimestampMs, source.LastChecksum, source.IsSeekRequested, source.GapAtMs) + (isSecond ? $" | {source.TopicId}" : ""))];
 
-        // Rules that are stored otherwise come back, and nothing is changed.
+        // Pinning conflicting rules returns the stored rules and changes nothing.
         var changed = await store.PinRulesAsync([.. left["routing_rule"].Select(row => new RoutingRule((string)row[0], "another"))], default);
         tables["routing_rule"] = [.. changed.Select(rule => Line(rule.Name, rule.Stored))];
 
-        // Of an earlier id's outputs the store tells of each whether it remembers it: the last one, and not the next.
+        // The store only reports whether an output of an earlier id was rolled back. Check that the last output was kept and the next was not.
         tables["earlier_run"] = [.. left["earlier_run"].Where(row =>
         {
             var (topic, next) = ((string)row[2], Number(row[4]));

@@ -21,7 +21,7 @@ internal sealed class SilentTls : IDisposable
 
     public int Port => ((IPEndPoint)listener.LocalEndpoint).Port;
 
-    /// <summary>How many clients have begun one.</summary>
+    /// <summary>The number of clients that have started a TLS handshake.</summary>
     public int Handshakes => Volatile.Read(ref handshakes);
 
     public void Dispose()
@@ -57,12 +57,12 @@ internal sealed class SilentTls : IDisposable
             {
                 await stream.ReadExactlyAsync(request);
                 isTls = BinaryPrimitives.ReadInt32BigEndian(request.AsSpan(4)) == TlsWanted;
-                // Other ways to encrypt are offered before.
+                // A client may request other encryption methods first.
                 await stream.WriteAsync(isTls ? "S"u8.ToArray() : "N"u8.ToArray());
             }
             while (!isTls);
             Interlocked.Increment(ref handshakes);
-            // Whatever the client says.
+            // Discard everything that the client sends.
             while (await stream.ReadAsync(request) > 0) continue;
         }
         catch (Exception ended) when (ended is IOException or ObjectDisposedException)

@@ -66,7 +66,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     [Fact]
     public async Task Of_a_transaction_in_progress_nothing_is_there_after_the_power_fails()
     {
-        // A small cache, so that pages of the unfinished transaction really are in the log when it is copied.
+        // A small cache forces pages of the unfinished transaction into the WAL before it is copied.
         var store = await Open(file.Path, new SqliteStoreOptions { CacheKilobytes = 64 });
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
         await store.CommitAsync([Checkpoint(epoch, 1, [Station("before", 100)])], default);
@@ -139,7 +139,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
         failure.Message.ShouldContain(file.Path);
         (await store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default)).ShouldBeEmpty();
 
-        // The limit belonged to the connection that failed; the store uses a new one.
+        // The page limit applied only to the failed connection, which the store replaces.
         (await store.CommitAsync([Checkpoint(epoch, 1, [Station("big", 100_000)])], default)).ShouldBe([CheckpointOutcome.Committed]);
     }
 
@@ -199,7 +199,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
         File.Exists(file.Path + "-wal").ShouldBeFalse("the last connection folds the log into the file");
     }
 
-    /// <summary>Older ones can corrupt a file in WAL mode that two connections write to.</summary>
+    /// <summary>Older SQLite versions can corrupt a file in WAL mode that two connections write to.</summary>
     [Fact]
     public void The_library_is_new_enough_for_several_writers() =>
         Version.Parse(SqliteNative.EnsureLoaded()).ShouldBeGreaterThanOrEqualTo(new Version(3, 51, 3));
@@ -222,7 +222,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
 
     private async Task<RecoveredShard> TakeOverCopy(string path) => await (await Open(path)).TakeOverWholeAsync(Zero, "after the crash", default);
 
-    /// <summary>SQLite asks this hook inside COMMIT; its "no" makes COMMIT itself fail.</summary>
+    /// <summary>Installs a commit hook whose nonzero result makes the COMMIT statement itself fail.</summary>
     private static Task<bool> FailNextCommit(SqliteCheckpointStore store) => store.WithWriter(session =>
     {
         SQLitePCL.raw.sqlite3_commit_hook(session.Database, _ => 1, null);

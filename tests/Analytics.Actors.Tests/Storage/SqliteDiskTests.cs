@@ -82,7 +82,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
         await TheTruthIs("first", "second");
     }
 
-    /// <summary>Whatever is missing at the end, what is found is the state after one of the commits, whole.</summary>
+    /// <summary>However much of the log's tail is lost, recovery yields the complete state after one of the commits.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

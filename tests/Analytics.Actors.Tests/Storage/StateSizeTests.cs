@@ -9,8 +9,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>
-/// What a takeover and a checkpoint cost does not depend on how many stations exist: the production core on real databases,
-/// one shard whose stations hold a full grid of 168 hours.
+/// Tests that the cost of a takeover and of a checkpoint does not depend on the number of stations. It runs the production core on real databases, with one
+/// shard whose stations each hold a full grid of 168 hours.
 /// </summary>
 [Collection(PostgreSqlTests.Name)]
 [Trait("Tier", "Full")]
@@ -42,13 +42,13 @@ public sealed class StateSizeTests(PostgreSqlServer server)
         foreach (var cost in new[] { few, many })
         {
             cost.TakenOver.ShouldBe(0);
-            // The one station of the record, with its grid; no other has a row of its own to look at.
+            // Only the grid of the record's station is loaded. No other station has a station row to scan.
             cost.Loaded.ShouldBe(1);
             cost.Searched.ShouldBe(0);
         }
 
         many.Rows.ShouldBe(few.Rows);
-        // Only numbers, such as the count of stations, may have become longer.
+        // Only numbers, such as the station count, may need more bytes.
         many.Bytes.ShouldBe(few.Bytes, few.Bytes / 50);
     }
 
@@ -73,7 +73,7 @@ public sealed class StateSizeTests(PostgreSqlServer server)
         counts.TakenOver = 0;
         for (var takeover = 0; takeover < Takeovers; takeover++)
         {
-            // The record is there already when the new owner comes: what counts is its time alone.
+            // Write the record before the new owner starts, so that only the takeover is timed.
             node.Crash();
             node.Write(Meters, Values(1, [50 + takeover]));
             counts.Loaded = counts.Searched = 0;
@@ -100,7 +100,7 @@ public sealed class StateSizeTests(PostgreSqlServer server)
         return cost;
     }
 
-    /// <summary>Gives the shard more stations: each with the first one's grid.</summary>
+    /// <summary>Adds stations to the shard, each with a copy of the first station's grid.</summary>
     private static async Task CopyAsync(ICheckpointStore opened, int stations)
     {
         await using var store = opened;

@@ -16,7 +16,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     private static readonly TopicPartition Results = new("analytics.batch-results", 1), Upload = new("MODULE-OUTPUT-PV_PREDICTION", 0);
     private readonly List<ICheckpointStore> connections = [];
 
-    /// <summary>A connection to this test's database, not opened yet; it is a store and its administration.</summary>
+    /// <summary>Returns an unopened connection to this test's database. It also implements the administration interface.</summary>
     private protected abstract ICheckpointStore Connect();
 
     protected abstract string Kind { get; }
@@ -89,7 +89,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
         var description = await Administration().DescribeAsync(default);
         description.Shards.ShouldAllBe(shard => shard.Epoch.Value > between.Value);
         description.EarlierIds.ShouldBe([first.Before, second.Before], ignoreOrder: true);
-        // Above all that was ever given out, of which a restored database knows nothing.
+        // The new epoch must exceed all epochs ever issued, which a restored database does not know.
         between.Value.ShouldBeGreaterThan(DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds());
     }
 
@@ -221,14 +221,14 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
 {
     private readonly string schema = server.NewSchema();
 
-    // Tests of other schemas leave connections behind for a moment; nodes are known by this name.
+    // Connections of other tests linger briefly. Nodes are detected by this application name, so it must be unique.
     private readonly string name = $"Application Name=node-{Guid.NewGuid():n}";
 
     protected override string Kind => "postgresql";
 
     private protected override ICheckpointStore Connect() => new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"{schema};{name}"), PostgreSqlServer.Patient);
 
-    /// <summary>Right after its last node has stopped the server still shows that one's sessions, for as long as it takes to end them.</summary>
+    /// <summary>The server still lists a stopped node's sessions until it has terminated them.</summary>
     [Fact]
     public async Task A_node_that_is_just_going_does_not_refuse_a_renewal()
     {
@@ -244,7 +244,7 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         (await renewing).Before.ShouldBe(before.StoreId);
     }
 
-    /// <summary>Whoever goes back to an earlier release and tries again later.</summary>
+    /// <summary>Covers a rollback to an earlier release, followed by a second upgrade.</summary>
     [Fact]
     public async Task A_backup_of_an_earlier_schema_is_brought_up_to_date_beside_the_tables_of_a_later_one()
     {

@@ -25,22 +25,22 @@ internal sealed class TcpProxy : IDisposable
 
     public enum Fault
     {
-        /// <summary>The server never hears the word: the connection is cut before it.</summary>
+        /// <summary>The connection is cut before the server receives the word.</summary>
         CutBefore,
 
-        /// <summary>The server has heard the word and has answered, and the answer is lost with the connection.</summary>
+        /// <summary>The server receives the word and responds, but the connection is cut and the response is lost.</summary>
         CutBeforeAnswer,
 
-        /// <summary>The server hears the word; from then on nothing comes back and nothing ends, on new connections too.</summary>
+        /// <summary>The server receives the word. After that, no responses arrive and no connections close, including new connections.</summary>
         Silence,
     }
 
     public int Port => ((IPEndPoint)listener.LocalEndpoint).Port;
 
-    /// <summary>The next time that a client says the word, this happens; once, but for silence, which lasts until <see cref="Heal"/>.</summary>
+    /// <summary>Injects the fault the next time that a client sends the word. The fault occurs once, but silence lasts until <see cref="Heal"/>.</summary>
     public void When(string word, Fault fault) => trap = new Trap(Encoding.ASCII.GetBytes(word), fault);
 
-    /// <summary>New connections are good ones; those that fell silent are cut.</summary>
+    /// <summary>Cuts the existing connections and lets new connections work normally.</summary>
     public void Heal()
     {
         trap = null;

@@ -27,14 +27,14 @@ public class SuggestedTopicTests
 
     public static TheoryData<string> OwnTopics => [.. ScheduleTopics.All];
 
-    /// <summary>The topics of the default pipeline, which somebody has declared by hand.</summary>
+    /// <summary>Compares the suggestions with the handwritten declarations of the default pipeline.</summary>
     [Theory, MemberData(nameof(OwnTopics))]
     [Trait("Tier", "Full")]
     public void The_default_pipelines_topics_are_declared_as_it_does(string topic)
     {
         var (text, proposed, inputs) = Propose(topic, [.. Fleet.Value[topic].TakeLast(1_000)]);
         var declared = PipelineFiles.DefaultConfiguration().Topics[topic];
-        // The shape says how much of the mode there is to choose.
+        // The shape constrains the mode, so the mode is not compared.
         (proposed.Scope, proposed.Shape, proposed.ShapeField).ShouldBe((declared.Scope, declared.Shape, declared.ShapeField), text);
         proposed.Envelope.ShouldBe(declared.Envelope, ignoreOrder: true, text);
         (proposed.Window, proposed.PeriodMs, proposed.DeviceField, proposed.ColumnsField).ShouldBe(

@@ -31,7 +31,7 @@ public sealed class TelemetryExportTests : IDisposable
             Telemetry = new TelemetryOptions { Endpoint = collector.Endpoint, TraceRatio = 1 },
         };
         using var logging = LoggerFactory.Create(builder => builder.AddProvider(log));
-        // Before the node, as in the program; and it ends while the node still has something to tell.
+        // The export starts before the node, as in the program. It stops while the node still has metrics to report.
         using var telemetry = TelemetryExport.Begin(options, logging);
         await using var node = new LiveNode(options, pipeline, new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteNumber("done", 1))));
         await node.StartAsync();

@@ -75,7 +75,7 @@ public sealed class TraceTests : IDisposable
         var read = Find("process METERS");
         read.ParentSpanId.ToHexString().ShouldBe(Sender);
         foreach (var name in new[] { "call m", "call p", "send MODULE-OUTPUT-M", "send MODULE-OUTPUT-P" }) Find(name).ParentSpanId.ShouldBe(read.SpanId, name);
-        // What a module sees is what its own spans join.
+        // A module sees the context of its call, so its own spans join the trace.
         uploadOfM["stations"]![0]!["seen"]!.GetValue<string>().ShouldBe(Find("call m").Id);
         uploadOfP["stations"]![0]!["seen"]!.GetValue<string>().ShouldBe(Find("call p").Id);
         headerOfM.ShouldBe(Find("send MODULE-OUTPUT-M").Id);
@@ -135,12 +135,12 @@ public sealed class TraceTests : IDisposable
             new RunBuilder(_ => settings).Read(opening, 0, records, records.Count, records.Count, runs);
             var run = runs.ShouldHaveSingleItem();
             new RecordTraces("g.sources", ratio, _ => isHere).Trace(run);
-            // Of an activity's id the trace's.
+            // Extract the trace id from the traceparent.
             return [.. run.Events.Records.Span.ToArray().Select(row => row.TraceParent?[3..35])];
         }
     }
 
-    // Other tests of this process may have nodes of their own.
+    // Other tests in this process may run their own nodes, so filter by trace id.
     private static IEnumerable<Activity> Own(IEnumerable<Activity> all) => all.Where(activity => activity.TraceId.ToHexString() == Trace);
 
     private static async Task SendAsync(EmbeddedBroker broker, string traceParent)

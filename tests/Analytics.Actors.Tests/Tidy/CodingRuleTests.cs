@@ -9,7 +9,7 @@ public partial class CodingRuleTests
     private const int LinesMax = 700;
     private const int CharactersMax = 160;
 
-    // Words that these very rules look for are put together, so that this file does not break them.
+    // The forbidden words are assembled from pieces, so that this file does not violate its own rules.
     private static readonly Regex Unfinished = new($@"\b({"FIX"}ME|{"TO"}DO|{"HA"}CK)\b");
     private static readonly Regex Sleeping = new($@"\b(Thread\.{"Sleep"}|Task\.{"Delay"})\b");
 
@@ -21,7 +21,7 @@ public partial class CodingRuleTests
         (Chance(), "chance comes in with a seed in the settings, so that the same input gives the same state"),
     ];
 
-    // Where a word of the list above is right, and why.
+    // The exceptions to the list above, each with its reason.
     private static readonly (string File, string Word, string Why)[] Allowed =
     [
         ("Checkpoints/ICheckpointStore.cs", "ValueTask", "the port that hosts implement: databases are waited for"),
@@ -51,14 +51,14 @@ public partial class CodingRuleTests
         ("Nodes/NodeCore.cs", "Random", "seeded by its settings: pauses before takeovers must differ between nodes"),
     ];
 
-    // Who may see whom. A project that is not named here may see every other below src.
+    // The allowed project references. A project that is not listed may reference any project below src.
     private static readonly Dictionary<string, string[]> References = new()
     {
         ["src/Analytics.Actors.Core"] = [],
         ["src/Analytics.Actors.Kafka"] = ["src/Analytics.Actors.Core"],
         ["src/Analytics.Actors.Storage"] = ["src/Analytics.Actors.Core"],
         ["src/Analytics.Actors.Samples"] = ["src/Analytics.Actors.Core"],
-        // Samples: only to take their assembly along.
+        // Node references Samples only to ship its assembly.
         ["src/Analytics.Actors.Node"] =
             ["src/Analytics.Actors.Core", "src/Analytics.Actors.Kafka", "src/Analytics.Actors.Storage", "src/Analytics.Actors.Samples"],
         ["tests/Analytics.Actors.Simulation"] = ["src/Analytics.Actors.Core"],
@@ -167,7 +167,7 @@ public partial class CodingRuleTests
     public void Tests_wait_for_events_and_never_for_time()
     {
         var findings = new List<string>();
-        // A process, or a node behind HTTP, tells nothing by itself: these two ask again until it is so, with a deadline.
+        // A process or a node behind HTTP raises no events, so these two helpers poll with a deadline.
         string[] asking = ["tests/Analytics.Actors.Integration/Support/Wait.cs", "tests/Analytics.Actors.Tests/Support/Waiting.cs"];
         foreach (var file in Repository.Files("tests", "*.cs").Where(file => !asking.Contains(Repository.Relative(file))))
             findings.AddRange(Lines(file, Sleeping, "wait for an event (see EventLog), or move virtual time"));
@@ -184,7 +184,7 @@ public partial class CodingRuleTests
             var first = Array.FindIndex(lines, line => TopLevelType().IsMatch(line));
             if (first < 0)
             {
-                // A file of top-level statements has no type to speak for it.
+                // A file of top-level statements has no type that could carry a summary.
                 if (!lines.Any(line => line.StartsWith("//", StringComparison.Ordinal)) && lines.Length > 3)
                     findings.Add($"{Repository.Relative(file)}: begin with a comment that says its job");
                 continue;

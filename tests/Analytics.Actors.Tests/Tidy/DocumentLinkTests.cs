@@ -64,7 +64,7 @@ public partial class DocumentLinkTests
         return headings.Contains(parts[1]) ? null : $"there is no such heading; there are: {string.Join(", ", headings)}";
     }
 
-    // Names are compared letter by letter also where the file system would not.
+    // Compare names case-sensitively, even on a case-insensitive file system.
     private static bool Exists(string path)
     {
         var current = Repository.Root;
@@ -82,7 +82,7 @@ public partial class DocumentLinkTests
         InlineLink().Matches(prose).Concat(Definition().Matches(prose)).Concat(Reference().Matches(prose))
             .Select(match => match.Groups["target"].Value.Trim('<', '>'));
 
-    // The names that headings get on the usual hosts: lower case, without punctuation, spaces as hyphens, repeats numbered.
+    // Builds anchors as the common Git hosts do: lower case, no punctuation, hyphens for spaces, and numbered duplicates.
     private static List<string> Anchors(string prose)
     {
         var anchors = new List<string>();
@@ -104,7 +104,7 @@ public partial class DocumentLinkTests
         return anchors;
     }
 
-    // Examples are not links. Fenced blocks go; of code inside a line only the ticks do where it is part of a heading.
+    // Code samples contain no links, so fenced blocks and inline code are removed. In a heading, only the backticks are removed.
     private static string WithoutCode(string text)
     {
         var prose = new StringBuilder();

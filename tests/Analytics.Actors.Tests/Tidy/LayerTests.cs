@@ -66,7 +66,7 @@ public partial class LayerTests
             .ShouldBeEmpty("add a virtual member to TopicWindow or DeviceWindow instead");
     }
 
-    // A folder within another one is a part of it.
+    // A subfolder counts as part of its top-level folder.
     private static bool IsBetweenFolders(string circle) =>
         Steps().Matches(circle).SelectMany(step => (string[])[step.Groups[1].Value, step.Groups[2].Value]).Distinct().Count() > 1;
 

@@ -6,7 +6,7 @@ internal static class Repository
     public static string Root { get; } =
         SharedData.Checkout ?? throw new DirectoryNotFoundException("Analytics.Actors.sln is in no folder above the tests");
 
-    /// <summary>Files below a folder of the repository, without what a build makes.</summary>
+    /// <summary>Returns the files below a repository folder, excluding build output.</summary>
     public static IEnumerable<string> Files(string folder, string pattern)
     {
         var separator = Path.DirectorySeparatorChar;

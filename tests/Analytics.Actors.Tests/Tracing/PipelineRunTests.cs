@@ -33,7 +33,7 @@ public sealed class PipelineRunTests : IDisposable
         var upload = run.UploadsOf("sum").ShouldHaveSingleItem();
         upload.GetProperty("batch_id").GetString().ShouldBe("B:0:0");
         upload.GetProperty("expected_count").GetInt32().ShouldBe(2);
-        // What the other topic brought is in the input all the same.
+        // The input still contains the data of the other topic.
         run.ResultsOf("sum").Select(result => result.GetProperty("sum").GetDouble()).ShouldBe([3, 3]);
     }
 

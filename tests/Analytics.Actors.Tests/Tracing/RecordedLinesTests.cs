@@ -105,7 +105,7 @@ public class RecordedLinesTests
 
     private const string Value = """{"stationId": "充电站", "power": 5}""";
 
-    /// <summary>One record, as the tools write it with which people look into Kafka.</summary>
+    /// <summary>The same record in the output formats of common Kafka tools.</summary>
     public static TheoryData<string> Saved => new(
         """{"topic": "T", "partition": 1, "offset": 5, "timestamp": 1762300800000, "key": "k:1", "value": VALUE}""",
         """{"topic":"T","partition":1,"offset":5,"tstype":"create","ts":1762300800000,"broker":0,"headers":["a","b"],"key":"k:1","payload":TEXT}""",

@@ -251,7 +251,7 @@ public class TraceFileTests
     private static string Run(string input, string module = "m", Func<ModuleInput, ModuleResult>? call = null, string? pipeline = null, int shards = 1,
         string? topic = null)
     {
-        // Those that the test says nothing of return an empty object.
+        // Modules that the test does not define return an empty object.
         var modules =
             ((string[])["m", "orders", "after"]).ToDictionary(name => name, IModule (name) => new FunctionModule(name, _ => ModuleResult.Write(_ => { })));
         if (call is not null) modules[module] = new FunctionModule(module, call);

@@ -29,7 +29,7 @@ internal static class DefaultTopics
 
     public static IReadOnlyDictionary<string, TopicConfiguration> All => Pipeline.Topics;
 
-    /// <summary>The topic as the reference has it, which merges nothing: a record takes the place of what was there.</summary>
+    /// <summary>Returns the topic as the reference implementation configures it. The reference never merges, so a record replaces the previous data.</summary>
     public static TopicConfiguration OfReference(string topic) => All[topic] is { Mode: UpdateMode.Merge } merges
         ? merges with
         {
@@ -37,14 +37,14 @@ internal static class DefaultTopics
         }
         : All[topic];
 
-    /// <summary>What modules get that those of the reference had to do without.</summary>
+    /// <summary>The module topics that the reference implementation does not have.</summary>
     private static readonly HashSet<(string Module, string Topic)> Added =
     [
         ("operation_optimization", Realtime), ("pv_prediction", Output("load_prediction")), ("electricity_price", Output("load_prediction")),
         ("SOH_model", Output("SOH_model")), ("customer_mining", Output("customer_mining")),
     ];
 
-    /// <summary>Topics in merge order, the outputs of dependencies last; as the reference's modules had them.</summary>
+    /// <summary>The topics of each module in the reference implementation, in merge order, with the outputs of dependencies last.</summary>
     public static IReadOnlyDictionary<string, string[]> Modules { get; } = Pipeline.Modules.Values.ToDictionary(
         module => module.Name, module => module.Topics.Where(topic => !Added.Contains((module.Name, topic))).ToArray());
 

@@ -23,7 +23,7 @@ public class DefectTests
         quality.AvailableTopics.ShouldBeEmpty();
         quality.FailedTopics.Single().Key.ShouldBe(DefaultTopics.Param);
         quality.FailedTopics.Single().Value.ShouldNotBeEmpty();
-        // An order in a second that is still open is no data yet.
+        // An order in a second that is still open does not count as data yet.
         quality.MissingTopics.ShouldBe([DefaultTopics.Order]);
         quality.AvailabilityRatio.ShouldBe(0.0);
     }

@@ -51,7 +51,7 @@ public class EntryWindowTests
         Json(window).ShouldBe("""{"a":[1,3],"b":[null,2]}""");
     }
 
-    /// <summary>Updates that say only what changed, and events, whose members vary by nature.</summary>
+    /// <summary>Covers partial updates, and events whose fields vary by nature.</summary>
     [Theory]
     [InlineData("""{"stationId":"S1","gridCapacity":200,"gunNum":8}""", """{"stationId":"S1","gunNum":10}""", "gridCapacity")]
     [InlineData("""{"stationId":"S1","soc":79,"soh":97,"state":"idle"}""", """{"stationId":"S1","soc":80}""", "soh, state")]
@@ -175,7 +175,7 @@ public class EntryWindowTests
         Json(window).ShouldBe("""{"sendTime":["2025-11-13 10:10:00"],"gunNo":["01","02"],"hostCode":[["H1","H1"]],"status":[["busy","idle"]]}""");
         Apply("""{"sendTime":"2025-11-13 10:11:00","gunNo":"02","status":"busy"}""").ShouldBeTrue();
         Apply("""{"sendTime":"2025-11-13 10:10:30","gunNo":"01","status":"idle"}""").ShouldBeTrue();
-        // Older than what is known of that gun; and nothing at all.
+        // An entry older than the gun's current value and an empty entry change nothing.
         Apply("""{"sendTime":"2025-11-13 10:10:20","gunNo":"01","status":"broken"}""").ShouldBeFalse();
         Apply("""{"sendTime":"2025-11-13 10:12:00","gunNo":[]}""").ShouldBeFalse();
         const string Known = """{"sendTime":["2025-11-13 10:11:00"],"gunNo":["01","02"],"hostCode":[["H1","H1"]],"status":[["idle","busy"]]}""";
@@ -228,7 +228,7 @@ public class EntryWindowTests
         change.Rejected.Select(item => (item.Reason.Code, Encoding.UTF8.GetString(item.Bytes.Span)))
             .ShouldBe([("item-not-object", "5"), ("duplicate-key", """{"date":"x","date":"y"}""")]);
         Json(window).ShouldBe("""{"date":["2025-01-01",""],"isHoliday":[1,0],"isWeekend":[0,true]}""");
-        // Nothing usable: the calendar that is there stays.
+        // A calendar without valid days leaves the existing calendar unchanged.
         window.Apply(DefaultTopics.Items("""{"calendar":[1,2]}"""), NowMs, NowMs).Rejected.Count.ShouldBe(1);
         window.Apply(DefaultTopics.Items("""{"calendar":5}"""), NowMs, NowMs).Rejected.Single().Reason.Code.ShouldBe("wrong-type");
         Json(window).ShouldContain("2025-01-01");
@@ -286,7 +286,7 @@ public class EntryWindowTests
     [Fact]
     public void What_cannot_be_shaped_says_so()
     {
-        // Nothing checks items of a topic without declared types, so garbage is found when it is shaped.
+        // The items of a topic without declared types are not validated, so invalid JSON is detected only during shaping.
         var window = DefaultTopics.Window(DefaultTopics.Weather);
         window.Apply([DefaultTopics.Bytes("{{{")], NowMs, NowMs);
         Should.Throw<ShapeException>(() => window.Shape());

@@ -28,7 +28,7 @@ public class FillTests
     public void Linear_goes_by_time_where_times_are_known()
     {
         Filled("[0,null,10]", [0, 1_000, 10_000], FillStrategy.Linear).ShouldBe("[0,1,10]");
-        // Times that do not ascend say nothing.
+        // Times that do not ascend are ignored.
         Filled("[0,null,10]", [0, 20_000, 10_000], FillStrategy.Linear).ShouldBe("[0,5,10]");
     }
 
@@ -47,7 +47,7 @@ public class FillTests
                 var text = Encoding.UTF8.GetString(filled[i].Span);
                 var given = i < asked - kept ? "null" : values[values.Length - asked + i];
                 if (given != "null") text.ShouldBe(given);
-                // Every hole is filled, if there is anything to fill it with.
+                // Every missing value is filled if a fill value is available.
                 else (text == "null").ShouldBe(strategy == FillStrategy.Missing || (strategy != FillStrategy.Zero && !known));
             }
         }).Check(TestSeed.Config);
@@ -59,7 +59,7 @@ public class FillTests
         var number = Gen.Elements(double.NaN, 0, 1, -2.5, 1e300, -1e300, double.MaxValue, double.MinValue, 3);
         Prop.ForAll(number.ArrayOf().ToArbitrary(), Strategy.ToArbitrary(), (values, strategy) =>
         {
-            // As the second of three columns, so that the others would show a wrong stride.
+            // Use the second of three columns, so that the other columns reveal a wrong stride.
             var table = values.SelectMany(value => new[] { 7.0, value, double.NaN }).ToArray();
             var column = GridColumn.Of(table, 3, null).Filled(strategy);
             var json = values.Select(value => double.IsNaN(value) ? "null" : value.ToString("R", System.Globalization.CultureInfo.InvariantCulture));

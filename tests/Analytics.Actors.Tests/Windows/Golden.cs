@@ -17,14 +17,14 @@ internal static class Golden
 
     public static string Name(JsonObject vector) => (string)vector["name"]!;
 
-    // Rows that replace leave what lies before and behind them; in the reference they left nothing.
+    // In replace mode, rows outside the replaced range are kept. The reference implementation discarded them.
     public static bool Differs(JsonObject vector) => vector["differs"] is not null || Name(vector) == "replace_whole_window";
 
     public static ReadOnlyMemory<byte> Bytes(JsonNode? node) => DefaultTopics.Bytes(node?.ToJsonString() ?? "null");
 
     public static JsonNode? ShapeOf(TopicWindow window) => window.Shape() is { } fragment ? JsonNode.Parse(fragment.ToJsonObject()) : null;
 
-    /// <summary>Null where equal, else what differs.</summary>
+    /// <summary>Describes the difference, or returns null if the values are equal.</summary>
     public static string? Difference(JsonNode? expected, JsonNode? actual)
     {
         if (IsNothing(expected) && IsNothing(actual)) return null;
@@ -32,7 +32,7 @@ internal static class Golden
         return JsonElement.DeepEquals(left, right) ? null : $"expected {left.GetRawText()}\n  but was {right.GetRawText()}";
     }
 
-    /// <summary>Leaves out what the index says is not compared, and what the reference did not take.</summary>
+    /// <summary>Removes the fields that the index excludes from the comparison, and the fields that the reference implementation lacks.</summary>
     public static JsonNode? Compared(JsonNode? input)
     {
         if (input is not JsonObject members) return input;
@@ -51,7 +51,7 @@ internal static class Golden
         wrong.ShouldBeEmpty(string.Join("\n", wrong));
     }
 
-    /// <summary>Every vector marked as differing has an entry in the table, and every entry a vector.</summary>
+    /// <summary>Asserts that the table has exactly one entry for each vector that is flagged as differing.</summary>
     public static void TableIsComplete(string file, IEnumerable<string> table) =>
         table.Order().ShouldBe(Cases(file).Where(Differs).Select(Name).Order());
 

@@ -9,8 +9,8 @@ public class GoldenFillTests
 {
     private const string File = "fill.jsonl";
 
-    // What SPEC.md says where the reference did otherwise: linear never moves a known value and holds the ends, a null
-    // inside is a hole, text is never interpolated, and the length is the one asked for.
+    // The results that SPEC.md specifies where the reference differs. Linear fill never moves a known value and repeats the end values. An inner null is a
+    // missing value. Text is never interpolated. The result has the requested length.
     private static readonly Dictionary<string, string> Rules = new()
     {
         ["pad_linear_empty"] = "[null,null,null]",

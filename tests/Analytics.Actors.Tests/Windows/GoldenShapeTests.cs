@@ -9,14 +9,14 @@ public class GoldenShapeTests
     private const string File = "shapes.jsonl";
     private const long BaseMs = 1_763_000_000_000;
 
-    // What SPEC.md says where the vectors are marked: the reference's output, changed; null adds nothing.
+    // The results that SPEC.md specifies for flagged vectors, as changes to the reference's output. Null means that the topic adds nothing.
     private static readonly Dictionary<string, Func<JsonNode?, JsonNode?>> Rules = new()
     {
-        // Only normalCap is new, and left out of the comparison.
+        // Only normalCap is new, and the comparison excludes it.
         ["param_full"] = AsTheReference,
         ["rt_gap_in_middle"] = With("outputPowerPerStationAvg", "[10,0,0,40]", "outputPowerPerStationMax", "[20,0,0,80]"),
         ["rt_shorter_than_window"] = With("outputPowerPerStationAvg", "[0,0,30,40]", "outputPowerPerStationMax", "[0,0,60,80]"),
-        // The row whose list does not fit its guns is rejected.
+        // The row whose value list does not match its guns is rejected.
         ["rt_length_mismatch_passthrough"] = With(
             "gunNo", """["02","01"]""", "outputPowerPerGunAvg", "[[0,0],[0,0],[0,0],[4,5]]", "outputPowerPerGunMax", "[[0,0],[0,0],[0,0],[6,7]]"),
         // 01:05 belongs to 01:00.
@@ -25,7 +25,7 @@ public class GoldenShapeTests
             "gunNo", """["01"]""", "outputPowerPerGunAvg", "[[0],[0],[0],[1]]", "outputPowerPerGunMax", "[[0],[0],[0],[1]]",
             "sendTime", """["2025-11-03 22:00:00","2025-11-03 23:00:00","2025-11-04 00:00:00","2025-11-04 01:00:00"]"""),
         ["rt_no_sendtime_at_all"] = _ => null,
-        // The newest row says nothing, and changes nothing.
+        // The newest row has no values, so it changes nothing.
         ["rt_empty_gun_power"] = With(
             "outputPowerPerGunAvg", "[[0],[0],[0],[1]]", "outputPowerPerGunMax", "[[0],[0],[0],[2]]",
             "sendTime", """["2025-11-03 22:00:00","2025-11-03 23:00:00","2025-11-04 00:00:00","2025-11-04 01:00:00"]"""),
@@ -33,7 +33,7 @@ public class GoldenShapeTests
         ["rt_one_row_168"] = AsTheReference,
         ["cal_missing_members"] = AsTheReference,
         ["meter_empty_dict"] = _ => JsonNode.Parse("""{"meterId":null,"meterPower":null,"rmeterLimitPower":null}"""),
-        // One gun may come without lists.
+        // A single gun may be sent without lists.
         ["gun_text_gunno_iterates_characters"] = _ => JsonNode.Parse("""{"sendTime":[""],"gunNo":["01"],"hostCode":[["H1"]],"status":[["idle"]]}"""),
         // The only second is still open.
         ["order_single_second"] = _ => null,
@@ -44,7 +44,7 @@ public class GoldenShapeTests
             return output;
         },
         ["price_empty_inner"] = _ => null,
-        // Lists of different length in one payload.
+        // The payload has lists of different lengths.
         ["dcdc_len_mismatch"] = _ => null,
         ["acdc_no_power"] = AsTheReference,
         ["pv_empty_window_raises"] = _ => null,
@@ -54,7 +54,7 @@ public class GoldenShapeTests
     public void Vectors_that_do_not_differ_hold() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector =>
         {
-            // No devices: the reference gave an empty list instead of members, which adds nothing.
+            // Without devices, the reference returned an empty list instead of fields, which adds nothing to the input.
             var expected = Golden.Name(vector) == "storage_empty" ? null : vector["expected"]!["output"];
             return (Golden.Name(vector), Golden.Difference(Golden.Compared(expected), Golden.Compared(Shape(vector))));
         }));
@@ -83,7 +83,7 @@ public class GoldenShapeTests
         var topic = DefaultTopics.OfReference((string)vector["topic"]!);
         var held = vector["window"]!.AsArray();
         if (vector["config"]?["window_sizes"]?[topic.Name] is { } size) topic = topic with { Window = (int)size };
-        // This vector holds more entries than the default window has, without saying so.
+        // The vector may hold more entries than the default window without configuring a window size.
         if (topic.Shape == ShapeKind.Aligned) topic = topic with { Window = Math.Max(1, held.Count) };
         var window = DefaultTopics.Window(topic);
         switch (topic.Mode)

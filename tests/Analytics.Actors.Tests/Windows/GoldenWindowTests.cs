@@ -29,7 +29,7 @@ public class GoldenWindowTests
         public JsonNode Input(string module) => Golden.Compared(JsonNode.Parse(InputAssembler.Assemble(module, "S1", Windows, NowMs).ToJson()))!;
     }
 
-    // What SPEC.md says where the vectors are marked. Every entry is a check of a run against the vector.
+    // The behavior that SPEC.md specifies for flagged vectors. Each entry checks a run against its vector.
     private static readonly Dictionary<string, Action<JsonObject, Run>> Rules = new()
     {
         ["replace_with_dict_iterates_keys"] = (_, run) =>
@@ -57,7 +57,7 @@ public class GoldenWindowTests
         },
         ["order_out_of_order_second"] = (_, run) =>
         {
-            // The order of the older second gets that second to itself, at once; nothing is lost.
+            // The order with the older timestamp is delivered immediately in its own second, so nothing is lost.
             run.Changed.ShouldBe([false, true, false]);
             Serials(run).ShouldBe(["", "a", "a"]);
             Close(run).ShouldBe("bc");
@@ -91,7 +91,7 @@ public class GoldenWindowTests
             input["timestamp"] = 3;
             Inputs(vector, run);
         },
-        // No data, no trigger, no call; the interval asks all the same, and gets an input that says so.
+        // Without data, no record triggers a call. The interval still calls the module, with an input that reports the missing data.
         ["missing_topics_none"] = (_, run) =>
         {
             run.Input("load_prediction")["_data_quality"]!["availability_ratio"]!.GetValue<double>().ShouldBe(0.0);
@@ -106,7 +106,7 @@ public class GoldenWindowTests
         },
         ["parser_error_still_available"] = (vector, run) =>
         {
-            // An empty list names nobody: nothing changes, and the topic is missing.
+            // An empty list names no station, so nothing changes and the topic is missing.
             run.Changed.ShouldBe([false]);
             var quality = vector["expected"]!["module_input"]!["operation_optimization"]!["_data_quality"]!;
             quality["available_topics"] = new JsonArray();
@@ -167,7 +167,7 @@ public class GoldenWindowTests
         if (value is JsonArray list) items = list.Select(Golden.Bytes).ToArray();
         else if (topic.Mode == UpdateMode.Replace)
         {
-            // Not a part that the splitter would make: so it goes through it.
+            // The splitter would never produce this station event, so pass the value through the splitter.
             var split = SampleRecords.Split(topic, Golden.Bytes(value));
             run.Rejected.AddRange(split.Rejected.Select(item => item.Reason.Code));
             return false;
@@ -179,7 +179,10 @@ public class GoldenWindowTests
         return change.Changed;
     }
 
-    /// <summary>Orders change the window when their second closes, not when they arrive as in the reference: left out.</summary>
+    /// <summary>
+    /// Compares which messages changed a window. Orders are skipped, because they change the window when their second closes. In the reference, they
+    /// changed it on arrival.
+    /// </summary>
     private static void Triggers(JsonObject vector, Run run)
     {
         var messages = vector["messages"]!.AsArray();
@@ -198,8 +201,8 @@ public class GoldenWindowTests
     }
 
     /// <summary>
-    /// Two modules have one topic more than in the reference (SPEC.md, section 3), also in vectors that are not marked:
-    /// evaluation_model reads PARAM, and operation_optimization depends on load_prediction.
+    /// Adds the extra topic that two modules have compared with the reference (SPEC.md, section 3), even in unflagged vectors. evaluation_model reads
+    /// PARAM, and operation_optimization depends on load_prediction.
     /// </summary>
     private static void Correct(string module, JsonNode? input)
     {
@@ -224,7 +227,7 @@ public class GoldenWindowTests
                     HeldEntries(window, topic, raw);
                     break;
                 case MergeWindow { Topic.Shape: ShapeKind.Devices } window:
-                    // None is left of a window whose devices have all fallen silent.
+                    // The saved state has no device list if all devices have expired.
                     var devices = (WindowState.Parser.ParseFrom(window.Save()).Devices?.Devices ?? []).ToDictionary(device => device.Device);
                     devices.Keys.Order().ShouldBe(raw[0]!.AsObject().Select(pair => pair.Key).Order());
                     foreach (var (code, entry) in raw[0]!.AsObject())
@@ -252,7 +255,7 @@ public class GoldenWindowTests
         window.Entries.Length.ShouldBe(raw.Count, topic);
         for (var i = 0; i < raw.Count; i++)
         {
-            // A tariff part is one entry in the reference, a list; here its newest item is the entry.
+            // The reference stores a tariff event as one entry that is a list. Here, the entry is the newest item of that list.
             var payload = raw[i]![0] is JsonArray items ? items[^1] : raw[i]![0];
             Golden.Difference(payload, JsonNode.Parse(window.Entries[i].Item.Span)).ShouldBeNull(topic);
             window.Entries[i].TimeMs.ShouldBe((long)raw[i]![1]! * 1000, topic);
@@ -260,8 +263,7 @@ public class GoldenWindowTests
     }
 
     /// <summary>
-    /// A grid keeps of a row its time, its guns and their numbers, and the station's; the reference also kept stationId and
-    /// hostCode, which no input shows.
+    /// Compares the rows of a grid, which keeps each row's time, guns and values. The reference also kept stationId and hostCode, which no input contains.
     /// </summary>
     private static void HeldRows(GridWindow window, JsonArray held)
     {
@@ -287,7 +289,7 @@ public class GoldenWindowTests
 
     private static string Serials(JsonNode? orders) => string.Concat((orders?.AsArray() ?? []).Select(order => (string)order!["transactionSerialNo"]!));
 
-    /// <summary>The orders of the second that silence closes.</summary>
+    /// <summary>Returns the orders of the second that the idle timeout closes.</summary>
     private static string Close(Run run)
     {
         var window = (SecondsWindow)run.Windows[DefaultTopics.Order];

@@ -31,14 +31,14 @@ public class GridMergeTests
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(0, 0, ("01", 1), ("02", 2))[..^1] + ",\"outputPowerPerStationAvg\":3}", Row(1, 0, ("01", 3), ("02", 4)));
-        // A station's own series, one gun of two, a gun that has no value, and none at all.
+        // These records contain only a station series, only one of two guns, and only a gun without a value.
         Apply(window, Hour, """{"sendTime":"2025-11-04 01:00:00","outputPowerPerStationAvg":7}""");
         Apply(window, Hour, Row(1, 0, ("02", 9)));
         Apply(window, Hour, Row(1, 0, ("01", null)));
         Text(window, "gunNo").ShouldBe("""["01","02"]""");
         Text(window, "outputPowerPerGunAvg").ShouldBe("[[0,0],[0,0],[1,2],[3,9]]");
         Text(window, "outputPowerPerStationAvg").ShouldBe("[0,0,3,7]");
-        // A gun that no hour of the window knows any more is gone.
+        // A gun is removed when no hour of the window contains it.
         Apply(window, 5 * Hour, Row(5, 0, ("03", 5)));
         Text(window, "gunNo").ShouldBe("""["03"]""");
     }
@@ -75,7 +75,7 @@ public class GridMergeTests
         Apply(window, 0, """{"stationId":"S1","sendTime":"2025-11-04 00:00:00","outputPowerPerStationAvg":50}""",
             """{"stationId":"S1","sendTime":"2025-11-04 01:00:00"}""").Rejected.ShouldBeEmpty();
         Text(window, "outputPowerPerStationAvg").ShouldBe("[0,0,50,0]");
-        // Beside other members the topic has to say what an absent one means.
+        // If the row has other fields, the topic must declare a default for the absent field.
         var series = Realtime.Grid!.RowSeries[0] with { Default = "0" };
         window = DefaultTopics.Window(Realtime with { Fill = FillStrategy.Forward, Grid = Realtime.Grid with { RowSeries = [series] } });
         Apply(window, 0, """{"sendTime":"2025-11-04 00:00:00","state":1,"outputPowerPerStationAvg":50}""", """{"sendTime":"2025-11-04 01:00:00","state":0}""",
@@ -106,13 +106,13 @@ public class GridMergeTests
         string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", member, StringComparison.Ordinal))];
         if (member == "hour") rows = [.. rows.Select((row, hour) => row.Replace($"2025-11-04 0{hour}:00:00", $"h{hour}", StringComparison.Ordinal))];
         Apply(DefaultTopics.Window(Realtime), 0, rows).Rejected[0].Reason.Detail.ShouldBe($"The row has no field sendTime. {ofLetter}");
-        // Who has done so all the same hears of that, and not of keys.
+        // If the topic uses the record timestamp anyway, the warning is about the timestamp instead of the keys.
         var window = DefaultTopics.Window(Realtime with { TimeField = null });
         Apply(window, 0, rows);
         var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
         notice.Count.ShouldBe(3);
         notice.What.ShouldEndWith($"). With \"time\": \"record\", all rows of a record have the same timestamp. {ofNotice}");
-        // A row alone may have it.
+        // The Kafka timestamp is suggested for a single row.
         Apply(DefaultTopics.Window(Realtime), 0, """{"gunPower":{"gunNo":["1"],"outputPowerPerGunAvg":[1]}}""").Rejected[0].Reason.Detail
             .ShouldEndWith("Set \"time\": \"record\" to use the Kafka timestamp.");
     }
@@ -137,11 +137,11 @@ public class GridMergeTests
         Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40))[..^1] + ",\"hostCode\":[\"H1\",2]}");
         Text(window, "gunNo").ShouldBe("""["H1/1","2/1"]""");
         window.Context.Times.HasWarnings.ShouldBeFalse();
-        // Without them the last one of a name counts, and that is said.
+        // Without composite keys, the last value of a duplicate key wins and a warning is raised.
         window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40)), Row(1, 0, ("1", 30), ("1", 40)));
         window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldEndWith("the producer must make them unique");
-        // What does tell them apart is named.
+        // The warning names a field that distinguishes the keys.
         string[] rows = [.. Enumerable.Range(0, 4).Select(at => Row(at / 2, 0, ("1", at), ("2", at))[..^1] + $",\"volts\":{230 + at},\"host\":\"H{at % 2}\"}}")];
         Apply(DefaultTopics.Window(Realtime), 0, rows);
         window = DefaultTopics.Window(Realtime);
@@ -176,7 +176,7 @@ public class GridMergeTests
             notice.What.ShouldNotContain("\"period\"");
         }
 
-        // The hour that goes on, told again as it grows.
+        // Repeated updates of the current hour raise no warning.
         var current = DefaultTopics.Window(Realtime);
         foreach (var minute in new[] { 0, 17, 31, 44 }) Apply(current, minute, Row(0, 0, ("1", 7)), Row(1, minute, ("1", minute)));
         current.Context.Times.HasWarnings.ShouldBeFalse();
@@ -191,12 +191,12 @@ public class GridMergeTests
         WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record was dropped in favor of another record with the same timestamp "
             + "(S1 2025-11-04 17:00). The next period has no row, so one of these rows may belong to it.");
         WindowWarnings.Format(1, "were the first").ShouldBe("1 record was the first.");
-        // On a Sunday night it may be the clock.
+        // Early on a Sunday, the cause may be daylight saving time.
         Apply(window, 0, Row(5 * 24 + 2, 0, ("1", 30)), Row(5 * 24 + 2, 0, ("1", 40)));
         window.Context.Times.TakeWarnings().Describe("S1").Single().What.ShouldContain("daylight saving time");
     }
 
-    /// <summary>Against a table from which each record first takes what lies between its first hour and its last.</summary>
+    /// <summary>Compares the window with a model table, in which each record first deletes the cells from its first hour to its last.</summary>
     [Fact]
     [Trait("Tier", "Full")]
     public void Rows_that_replace_take_the_place_of_what_lay_between_them()
@@ -235,7 +235,7 @@ public class GridMergeTests
         Apply(window, 3 * Hour, Row(1, 0, ("1", 1)), Row(2, 0, ("1", 2)), Row(3, 0, ("1", 3)));
         Apply(window, 2 * Hour, Row(0, 0, ("1", 9)), Row(1, 0, ("1", 9)), Row(2, 0, ("1", 9))).Changed.ShouldBeFalse();
         window.Context.Times.TakeWarnings().Outdated.ShouldBe(3);
-        // An hour of which no later one has spoken is taken.
+        // An hour that no newer record covers is accepted.
         Apply(window, 0, Row(0, 0, ("1", 9))).Changed.ShouldBeTrue();
         Text(window, "outputPowerPerGunAvg").ShouldBe("[[9],[1],[2],[3]]");
     }
@@ -264,14 +264,14 @@ public class GridMergeTests
     {
         string[] rows = [.. Enumerable.Range(21, 4).Select(hour => $$"""{"sendTime":"2025-11-04 {{hour}}:00:00","outputPowerPerStationAvg":{{hour}}}""")];
         var window = DefaultTopics.Window(Realtime);
-        // Only the last one tells.
+        // Only the last row (24:00) reveals that hours are labeled by their end.
         foreach (var row in rows) Apply(window, 0, row);
         Text(window, "sendTime").ShouldBe("""["2025-11-04 20:00:00","2025-11-04 21:00:00","2025-11-04 22:00:00","2025-11-04 23:00:00"]""");
         Text(window, "outputPowerPerStationAvg").ShouldBe("[21,22,23,24]");
         window = TopicWindows.Load(Realtime, DefaultTopics.Zone, window.Save());
         Apply(window, 0, """{"sendTime":"2025-11-05 01:00:00","outputPowerPerStationAvg":1}""");
         Text(window, "outputPowerPerStationAvg").ShouldBe("[22,23,24,1]");
-        // Who writes midnight as the next day's 00:00 says so in the pipeline.
+        // A producer that writes midnight as 00:00 of the next day needs an explicit alignment in the pipeline.
         window = DefaultTopics.Window(Realtime with { Align = GridAlignment.End });
         Apply(window, 0, """{"sendTime":"2025-11-05 00:00:00","outputPowerPerStationAvg":24}""");
         Text(window, "sendTime").ShouldEndWith("\"2025-11-04 23:00:00\"]");
@@ -302,7 +302,7 @@ public class GridMergeTests
 
     [Theory]
     [InlineData(50, 50_000, true)]
-    // Others were nearly idle.
+    // The other stations were nearly idle.
     [InlineData(1, 600, false)]
     public void A_first_push_of_a_thousand_times_what_other_stations_have_is_told(int others, int power, bool isTold)
     {
@@ -320,18 +320,20 @@ public class GridMergeTests
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 3 * Hour, Row(2, 40, ("01", 5)), Row(3, 0, ("01", 6)));
-        // An earlier row of the same hour, and the same row as an earlier record had it.
+        // These are an earlier row of the same hour, and the same row from an earlier record.
         Apply(window, 4 * Hour, Row(2, 20, ("01", 1))).Changed.ShouldBeFalse();
         Apply(window, 2 * Hour, Row(3, 0, ("01", 1))).Changed.ShouldBeFalse();
         window.Context.Times.TakeWarnings().Outdated.ShouldBe(2);
         Text(window, "outputPowerPerGunAvg").ShouldBe("[[0],[0],[5],[6]]");
-        // Of equal times the one behind it in the log counts.
+        // If the times are equal, the later record in the log wins.
         Apply(window, 3 * Hour, Row(3, 0, ("01", 7))).Changed.ShouldBeTrue();
         Text(window, "outputPowerPerGunAvg").ShouldBe("[[0],[0],[5],[7]]");
         Apply(window, 3 * Hour, Row(-1, 0, ("01", 1))).Changed.ShouldBeFalse("it is before the window");
     }
 
-    /// <summary>Against a table in which each cell has its newest statement; with a crash behind each record, and in any order.</summary>
+    /// <summary>
+    /// Compares the window with a model table of the newest value per cell. It also reloads the window after each record, and reverses the record order.
+    /// </summary>
     [Fact]
     [Trait("Tier", "Full")]
     public void The_window_holds_the_newest_statement_about_every_cell()
@@ -346,7 +348,7 @@ public class GridMergeTests
         {
             var topic = Realtime with { Grid = Realtime.Grid! with { KeyedSeries = [Realtime.Grid.KeyedSeries[0]], RowSeries = [Realtime.Grid.RowSeries[0]] } };
             var (window, crashed, backwards) = (DefaultTopics.Window(topic), DefaultTopics.Window(topic), DefaultTopics.Window(topic));
-            // No two records of one time, so that their order in the log does not matter.
+            // All records have distinct timestamps, so that their order in the log does not matter.
             var said = records.Select((one, index) => (SaidMs: one.saidHour * Hour + index, Rows: one.rows.Select(each => each.Json()).ToArray())).ToList();
             var cells = new Dictionary<(int Hour, string Gun), (long, long, int Value)>();
             foreach (var ((saidMs, rows), index) in said.Select((one, index) => (one, index)))

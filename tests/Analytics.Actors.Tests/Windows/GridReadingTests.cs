@@ -39,7 +39,7 @@ public class GridReadingTests
             var bytes = Encoding.UTF8.GetBytes(text);
             var end = GridNumber.TryRead(bytes, 0, out var number);
             if (end < 0) return;
-            // What was read is JSON, and the reader says the same of it.
+            // The parsed text is valid JSON, and the general reader returns the same value.
             JsonScanner.SkipValue(bytes, 0, 0).ShouldBe(end);
             var value = JsonText.ReadNumber(bytes.AsSpan(0, end), out var exact);
             exact.ShouldBeTrue(text);
@@ -82,7 +82,7 @@ public class GridReadingTests
         GridColumn.Of([1.0 / 3], 1, null).SizeBytes.ShouldBe(8);
     }
 
-    /// <summary>Rows of one push as they usually come, with one here and there that differs in some way.</summary>
+    /// <summary>Generates typical rows of one record, with occasional irregular rows.</summary>
     [Fact]
     [Trait("Tier", "Full")]
     public void Rows_read_by_the_layout_of_the_last_one_are_the_rows()
@@ -106,7 +106,7 @@ public class GridReadingTests
             {
                 var item = Encoding.UTF8.GetBytes(text);
                 var learnt = Read(together, item);
-                // Alone every row is the first one, so that there is no layout to read it by.
+                // A new reader has no cached layout, so it takes the general path.
                 var alone = new GridRows(plan);
                 Read(alone, item).ShouldBe(learnt, text);
                 Describe(together, last: true).ShouldBe(learnt is null ? Describe(alone, last: true) : Describe(each, last: true), text);
@@ -128,7 +128,7 @@ public class GridReadingTests
         rows.Rows.Length.ShouldBe(3);
     }
 
-    /// <summary>Numbers of guns may be shown as a series too: then they are no text that stands before a value.</summary>
+    /// <summary>Gun numbers may also be a series. In that case, the cached layout must not treat them as constant text before a value.</summary>
     [Fact]
     public void Keys_that_are_a_series_as_well_are_those_of_their_own_row()
     {

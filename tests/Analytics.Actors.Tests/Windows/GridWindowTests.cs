@@ -46,7 +46,7 @@ public class GridWindowTests
             Gun("2025-11-03 01:00:00", """["old"]""", "[9]"));
         Text(shape, "gunNo").ShouldBe("""["B","A",7,"C"]""");
         Text(shape, "outputPowerPerGunAvg").ShouldBe("[[0,0,0,0],[1,0,0,0],[0,3,4,0],[0,6,0,5]]");
-        // A list that no row carries is all holes.
+        // A series that no row contains has only missing values.
         Text(shape, "outputPowerPerGunMax").ShouldBe("[[0,0,0,0],[0,0,0,0],[0,0,0,0],[0,0,0,0]]");
     }
 
@@ -153,7 +153,7 @@ public class GridWindowTests
         change.Rejected.Single().ShouldSatisfyAllConditions(item => item.Index.ShouldBe(1), item => item.Reason.Code.ShouldBe(code));
         Text(window.Shape()!, "outputPowerPerGunAvg").ShouldBe("[[0],[0],[1],[2]]");
 
-        // A part without any usable row leaves the window as it is.
+        // A station event without any valid row leaves the window unchanged.
         var before = window.Save();
         var version = window.Version;
         window.Apply([DefaultTopics.Bytes(bad)], NowMs, NowMs).Changed.ShouldBeFalse();
@@ -244,7 +244,7 @@ public class GridWindowTests
                 series.Columns.ShouldBe(name.Contains("Gun") ? guns : 1);
                 series.Values.Length.ShouldBe(series.Rows * series.Columns);
                 if (fill == FillStrategy.Zero) series.Values.ToArray().ShouldAllBe(value => !double.IsNaN(value));
-                // The JSON says the same as the numbers.
+                // The JSON must match the numeric series.
                 SeriesParser.TryParse(shape.GetJson(name).Span, out var parsed).ShouldBeTrue();
                 parsed.Values.ToArray().ShouldBe(series.Values.ToArray());
             }
@@ -257,7 +257,7 @@ public class GridWindowTests
         var hours = Gen.Choose(0, 30).ArrayOf();
         Prop.ForAll(hours.ToArbitrary(), chosen =>
         {
-            // Times differ, so that no two rows compete as equals.
+            // The times are distinct, so that no two rows tie.
             var rows = chosen.Select((hour, index) => Row(hour, index % 60, [$"0{hour % 3}"], "", 5)).DistinctBy(row => row[..40]).ToArray();
             var (forward, backward) = (DefaultTopics.Window(Realtime), DefaultTopics.Window(Realtime));
             forward.Apply(DefaultTopics.Items(rows), NowMs, NowMs);

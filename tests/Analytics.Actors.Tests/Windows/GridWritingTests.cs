@@ -30,7 +30,7 @@ public class GridWritingTests
         0.0000001,
         -0.0001, 1e-15, 1e15, 1e300, 0.5, 12.5000, 9999.9999, 0.9999, 1234567.1, 21.4748364, double.NaN);
 
-    /// <summary>Columns of one number of decimals, as stations send them, and others.</summary>
+    /// <summary>Generates columns with a fixed number of decimals, as stations send them, and irregular columns.</summary>
     private static Gen<double[]> Columns(int count) => Gen.OneOf(
         (from decimals in Gen.Choose(0, 9)
          from integers in Gen.Frequency((8, Gen.Choose(0, 999_999)), (2, Gen.Choose(-int.MaxValue, int.MaxValue)), (1, Gen.Choose(-100, 100))).ListOf(count)
@@ -89,7 +89,7 @@ public class GridWritingTests
         }
     }
 
-    /// <summary>A whole input: what is written, what is asked for by name, what is read as numbers, and what was written before.</summary>
+    /// <summary>Compares the JSON of a whole input with its fields by name, with its numeric series and with a plain serialization.</summary>
     [Fact]
     public void An_input_with_a_grid_is_written_as_its_members_are()
     {
@@ -117,7 +117,7 @@ public class GridWritingTests
                 if (!fragment.TryGetSeries(name, out var series)) continue;
                 var flat = read[name]!.AsArray().SelectMany(element => element is JsonArray list ? list.ToArray() : [element]).ToList();
                 flat.Count.ShouldBe(series.Values.Length);
-                // Beyond the doubles a text has the value of none.
+                // A number beyond the range of doubles parses as infinity.
                 for (var i = 0; i < flat.Count; i++)
                     (flat[i] is null ? double.NaN : double.Parse(flat[i]!.ToJsonString(), CultureInfo.InvariantCulture)).ShouldBe(series.Values.Span[i]);
             }
@@ -134,7 +134,7 @@ public class GridWritingTests
         var random = new System.Random(5);
         for (var i = 0; i < 2000; i++)
         {
-            // Some are of the same day, one is beyond the calendar.
+            // Some times fall on the same day, and one is outside the calendar's range.
             var localMs = i == 1000 ? long.MaxValue : (random.NextInt64(-60_000, 250_000) * 86_400_000) + random.NextInt64(86_400_000);
             foreach (var time in new[] { localMs, localMs == long.MaxValue ? localMs - 1 : localMs + HourMs })
             {
@@ -150,7 +150,7 @@ public class GridWritingTests
     private static string Row(int hour, int guns, string[] numbers) =>
         $$"""{"stationId":"S1","sendTime":"2025-11-04 {{hour:00}}:00:00","gunPower":{"gunNo":[{{string.Join(',', Enumerable.Range(1, guns).Select(gun => $"\"0{gun}\""))}}],"outputPowerPerGunAvg":[{{string.Join(',', numbers.Take(guns))}}],"outputPowerPerGunMax":[{{string.Join(',', numbers.Skip(3).Take(guns))}}]},"outputPowerPerStationAvg":{{numbers[6]}},"outputPowerPerStationMax":{{numbers[7]}}}""";
 
-    /// <summary>The input member by member through one JSON writer.</summary>
+    /// <summary>Serializes the input field by field with a single JSON writer.</summary>
     private static byte[] Plainly(ModuleInput input)
     {
         var buffer = new ArrayBufferWriter<byte>();

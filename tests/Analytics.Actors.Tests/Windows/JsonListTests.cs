@@ -23,7 +23,7 @@ public class JsonListTests
     public void Counting_agrees_with_reading()
     {
         var value = Gen.Elements("1", "-0.5", "\"\"", "\",\"", "\"\\\"\"", "\"\\\\\"", "\"[{\"", "null", "[]", "[1,[2]]", "{}", "{\"a\":[1,2],\"]\":{}}");
-        // Most lists have neither escapes nor what is a list itself.
+        // Most lists contain neither escapes nor nested lists.
         var plain = Gen.Elements("1", "-0.5", "\"\"", "\",\"", "\"]\"", "\"a text, and a long one\"", "null", "true", "\"é\"");
         Agrees(value);
         Agrees(plain);

@@ -24,7 +24,7 @@ public class MergeWindowTests
         var window = DefaultTopics.Window(Param);
         Apply(window, NowMs, """{"stationId":"S1","gridCapacity":200,"gunNum":8}""");
         Apply(window, NowMs, """{"stationId":"S1","gunNum":10}""");
-        // Many write what they do not know as null.
+        // Many producers send null for unknown values, so null does not overwrite a value.
         Apply(window, NowMs + 1, """{"stationId":"S1","gridCapacity":null,"meterId":null,"powerNum":4}""");
         Json(window).ShouldBe("""{"stationId":"S1","gunNum":10,"gridCapacity":200,"meterId":null,"powerNum":4}""");
     }
@@ -62,7 +62,7 @@ public class MergeWindowTests
         Apply(window, NowMs + Day, """{"startTime":"2025-12-01 00:00:00","endTime":"2025-12-31 23:59:59","peakElectricFee":1.2,"feeNo1":"02"}""");
         Fee(window).ShouldBe("0.6");
         Json(window).ShouldContain("\"next\":{\"startTime\":\"2025-12-01 00:00:00\"");
-        // This month's prices are sent again, and one of them changes.
+        // The current tariff is sent again with one changed price.
         Apply(window, NowMs + 2 * Day, """{"startTime":"2025-01-01 00:00:00","endTime":"2025-11-30 23:59:59","peakElectricFee":0.7,"feeNo1":"01"}""");
         Fee(window).ShouldBe("0.7");
         window = TopicWindows.Load(Price, DefaultTopics.Zone, window.Save());
@@ -71,7 +71,7 @@ public class MergeWindowTests
         window.Expire(At("2025-12-01"));
         Fee(window).ShouldBe("1.2");
         Json(window).ShouldNotContain("next");
-        // It is over and nobody has said what follows.
+        // The tariff has ended, and it has no successor.
         window.Expire(At("2026-02-01"));
         Fee(window).ShouldBe("1.2");
     }
@@ -117,12 +117,12 @@ public class MergeWindowTests
     {
         var window = DefaultTopics.Window(Price with { Mode = UpdateMode.Append });
         Apply(window, NowMs, """{"startTime":"00:00","endTime":"24:00","peakElectricFee":0.6,"feeNo1":"01"}""");
-        // The clocks of its senders differ, and the last one counts.
+        // The senders' clocks may differ, so the last record wins.
         Apply(window, NowMs - 1000, """{"startTime":"00:00","endTime":"24:00","peakElectricFee":0.7}""");
         Json(window).ShouldStartWith("""{"car_price":{"startTime":"00:00","endTime":"24:00","peakElectricFee":0.7,"feeNo":[null,""");
     }
 
-    /// <summary>Members have the value of the newest item that names them, in whatever order items come, and with a crash behind each.</summary>
+    /// <summary>Applies items in any order, and also reloads a second window after each item.</summary>
     [Fact]
     [Trait("Tier", "Full")]
     public void The_newest_item_that_names_a_member_says_what_it_is()

@@ -73,10 +73,10 @@ public class SecondsWindowTests
         window.LateCount.ShouldBe(1);
         Serials(window.CloseDue(BaseMs + 20_000)!.Value.Fragment).ShouldBe("bc");
 
-        // None is open: one opens for it, and silence delivers it.
+        // No second is open, so a new one opens for the late order. The idle timeout delivers it.
         Describe(Add(window, 2_000, "d", nowMs: BaseMs + 30_000)).ShouldBe("joined 3 late 1");
         window.DueMs.ShouldBe(BaseMs + 31_000);
-        // What really belongs to that second joins it too.
+        // Orders that really belong to that second join it too.
         Describe(Add(window, 3_000, "e", nowMs: BaseMs + 30_100)).ShouldBe("joined 3");
         Serials(window.CloseDue(BaseMs + 31_100)!.Value.Fragment).ShouldBe("de");
         window.LateCount.ShouldBe(2);
@@ -171,10 +171,10 @@ public class SecondsWindowTests
 
             if (window.CloseDue(nowMs + 1_000) is { } last) Note([last], delivered);
             window.DueMs.ShouldBe(DueTimes.Never);
-            // Once each, and in the second that was reported when it joined.
+            // Each order is delivered once, in the second that was reported when it joined.
             delivered.Count.ShouldBe(joined.Count);
             foreach (var (seconds, serial) in joined) delivered.Count(order => order.Serial == serial && seconds.Contains(order.Second)).ShouldBe(1);
-            // No second is delivered twice, and later ones later.
+            // Seconds are delivered in ascending order, and none is delivered twice.
             delivered.Select(order => order.Second).Distinct().ShouldBe(delivered.Select(order => order.Second).Distinct().Order());
             var runs = delivered.Select(order => order.Second).Where((second, index) => index == 0 || delivered[index - 1].Second != second).ToList();
             return runs.Distinct().Count() == runs.Count;
@@ -197,7 +197,7 @@ public class SecondsWindowTests
     private static SecondsChange Add(SecondsWindow window, long atMs, string[] serials, long nowMs) =>
         window.Add(DefaultTopics.Items(Array.ConvertAll(serials, serial => $$"""{"stationId":"S1","serial":"{{serial}}"}""")), BaseMs + atMs, nowMs);
 
-    /// <summary>Orders with their own times: a letter and a second.</summary>
+    /// <summary>Builds orders with their own times. Each token is a one-character serial followed by a second.</summary>
     private static ReadOnlyMemory<byte>[] Timed(string orders) =>
         DefaultTopics.Items(
             orders.Split(' ')

@@ -63,7 +63,7 @@ public class SharedBytesTests
                     window.Apply(slices, nowMs, nowMs).Rejected.ShouldBeEmpty();
                 }
 
-                // The record's memory holds another one now.
+                // Simulate the reuse of the record's buffer.
                 foreach (var item in items) item.AsSpan().Fill((byte)'!');
                 if (step.Act is 5 or 6) Note(window.Shape());
                 if (step.Act == 7) window.Expire(nowMs + 700_000);

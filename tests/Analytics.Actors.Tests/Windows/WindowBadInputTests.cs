@@ -26,7 +26,7 @@ public class WindowBadInputTests
         foreach (var path in Paths(JsonNode.Parse(SampleRecords.Item(name))!.AsObject()))
             foreach (var value in Values.Append(null))
                 outcomes.Add(Outcome(name, With(SampleRecords.Item(name), path, value)));
-        // Something of it was fine and something was not, or the test would not test.
+        // Both valid and invalid items must occur, or the test proves nothing.
         outcomes.ShouldContain("applied");
         if (DefaultTopics.All[name].Scope == TopicScope.Station) outcomes.ShouldContain("invalid-id");
     }
@@ -61,7 +61,7 @@ public class WindowBadInputTests
         reason.Code.ShouldBe("bad-time");
         reason.Detail.ShouldStartWith("date: \"05/11/2025\" is not a valid timestamp or is ambiguous");
         System.Text.Encoding.UTF8.GetString(window.Shape()!.GetJson("date").Span).ShouldBe("""["2025-11-06",20251107,"",""]""");
-        // A date of the same list tells which one is the day.
+        // Another date in the same list shows which number is the day.
         window.Apply(DefaultTopics.Items("""{"calendar":[{"date":"05/11/2025"},{"date":"13/11/2025"}]}"""), NowMs, NowMs).Rejected.ShouldBeEmpty();
         window.Apply(DefaultTopics.Items("""{"calendar":[{"date":"05/11/2025"},{"date":"13/11/2025"},{"date":"11/13/2025"}]}"""), NowMs, NowMs)
             .Rejected.ShouldHaveSingleItem().Reason.Code.ShouldBe("bad-time");
@@ -104,7 +104,7 @@ public class WindowBadInputTests
         }
         catch (ShapeException)
         {
-            // It was held unseen, as the contract allows, and fails where it is looked at.
+            // The contract allows a window to store an item unparsed and to fail during shaping.
         }
     }
 
@@ -132,7 +132,7 @@ public class WindowBadInputTests
         }
     }
 
-    /// <summary>The item with one member replaced; null takes the member away.</summary>
+    /// <summary>Returns the item with one field replaced. A null value removes the field.</summary>
     private static string With(string item, string[] path, string? value)
     {
         const string mark = "\"<here>\"";

@@ -108,7 +108,7 @@ public class WindowPropertyTests
             }
             catch (ShapeException)
             {
-                // An entry that was not well-formed: the topic counts as failed.
+                // A malformed entry makes the topic count as failed.
             }
 
             TopicWindows.Load(Configuration(topic), DefaultTopics.Zone, window.Save()).Save().ShouldBe(window.Save());
@@ -147,7 +147,7 @@ public class WindowPropertyTests
         foreach (var step in steps) yield return (step, nowMs += step.LaterMs);
     }
 
-    /// <summary>Small windows of more than one entry, so that they fill up and overflow.</summary>
+    /// <summary>Configures small windows of several entries, so that they fill up and overflow.</summary>
     private static TopicConfiguration Configuration(string name)
     {
         var topic = DefaultTopics.All[name];

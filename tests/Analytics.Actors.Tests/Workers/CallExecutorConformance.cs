@@ -16,7 +16,7 @@ namespace Analytics.Actors.Tests.Workers;
 /// </summary>
 public abstract class CallExecutorConformance : IAsyncLifetime
 {
-    /// <summary>Calls that the place runs at once.</summary>
+    /// <summary>The number of calls that the executor runs concurrently.</summary>
     protected const int Room = 2;
 
     private readonly EventLog<NodeMessage> answers = new();
@@ -26,10 +26,10 @@ public abstract class CallExecutorConformance : IAsyncLifetime
 
     private protected ManualTime Time { get; } = new();
 
-    /// <summary>Stations whose code has begun.</summary>
+    /// <summary>The stations whose call has started.</summary>
     private protected EventLog<string> Begun { get; } = new();
 
-    /// <summary>Stations whose code was asked to end.</summary>
+    /// <summary>The stations whose call was asked to cancel.</summary>
     private protected EventLog<string> Asked { get; } = new();
 
     private ModulePool Pool => pool ??= new ModulePool(
@@ -39,10 +39,10 @@ public abstract class CallExecutorConformance : IAsyncLifetime
             lock (finished) finished.Add((module, outcome));
         }, Time);
 
-    /// <summary>A module whose code runs until the test has it return.</summary>
+    /// <summary>Creates a module whose calls run until the test completes them.</summary>
     private protected abstract IModule Module();
 
-    /// <summary>The code of a station's call returns an object; null: nothing.</summary>
+    /// <summary>Completes a station's call with a JSON object, or with no result if the JSON is null.</summary>
     private protected abstract void Return(string station, string? json);
 
     private protected abstract void Raise(string station, string reason);

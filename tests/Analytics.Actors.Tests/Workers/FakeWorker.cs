@@ -19,7 +19,7 @@ internal sealed class FakeWorker(IWorkerListener listener, TimeProvider time) : 
     public bool HasEnd { get; private set; }
     public bool IsGone { get; private set; }
 
-    /// <summary>How long nobody need listen to it, as it was last told.</summary>
+    /// <summary>The time for which the worker's replies need not be read, as the listener last returned it.</summary>
     public TimeSpan Busy { get; private set; }
 
     /// <summary>Called with the station of each call that the worker receives.</summary>
@@ -68,7 +68,7 @@ internal sealed class FakeWorker(IWorkerListener listener, TimeProvider time) : 
 
     void IWorker.Kill() => IsKilled = true;
 
-    // What is asked for under the group's lock is answered after it, as a process would.
+    // A recall is requested under the group's lock. Like a real process, the fake responds only afterwards.
     public void GiveBack(int running)
     {
         if (!isRecalled) return;

@@ -39,7 +39,7 @@ public sealed class MachineMemoryTests : IDisposable
     public void Groups_of_the_first_version_are_understood_too()
     {
         Machine(totalKb: 64 << 20, availableKb: 32 << 20);
-        // In a container the path is the host's, and its own group stands at the top.
+        // In a container, the path is the host's path, and the container's own cgroup is at the root.
         Write("proc/self/cgroup", "9:cpu,cpuacct:/docker/1f\n4:memory:/docker/1f\n0::/");
         Write("sys/fs/cgroup/memory/memory.limit_in_bytes", $"{4 * Gigabyte}");
         Write("sys/fs/cgroup/memory/memory.usage_in_bytes", $"{4 * Gigabyte}");

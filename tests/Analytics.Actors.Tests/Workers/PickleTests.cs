@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Workers;
 /// <summary>Checks the generated pickle data by loading it in a real Python process.</summary>
 public class PickleTests
 {
-    // A line for each pair: by repr, 1 is not 1.0, 0.0 is not -0.0, and the order of members counts.
+    // Prints one line per pair. Comparing by repr distinguishes 1 from 1.0 and 0.0 from -0.0, and checks the order of fields.
     private const string Judge = """
         import json, pickle, pickletools, sys
         PLAIN = set("PROTO STOP MARK EMPTY_DICT SETITEMS EMPTY_LIST APPENDS NONE NEWTRUE NEWFALSE BININT LONG BINFLOAT BINUNICODE".split())

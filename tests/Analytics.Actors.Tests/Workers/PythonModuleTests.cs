@@ -16,7 +16,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     private const int Kills = 25, NoTimeoutMs = 3_600_000;
     private static readonly TimeSpan Limit = Waiting.Timeout;
 
-    // Another version than the system's may be named.
+    // The environment variable selects a Python version other than the system's.
     private static readonly string Python = Environment.GetEnvironmentVariable("ANALYTICS_TEST_PYTHON") is { Length: > 0 } named
         ? named
         : CodeOptions.DefaultPython;
@@ -67,7 +67,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
 
     [Theory]
     [InlineData("shims", 1)]
-    // What a user's own script prepares counts for each process.
+    // A user's own wrapper script must run for each process, because it may prepare the environment.
     [InlineData("bin", 3)]
     [Trait("Tier", "Full")]
     public async Task A_version_managers_script_is_run_once_and_what_is_behind_it_from_then_on(string place, int expected)
@@ -115,7 +115,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     {
         var module = Load($"def f(station_id, module_input):\n    {body}\n");
         (await Should.ThrowAsync<ModuleCallException>(() => CallAsync(module))).Message.ShouldBe(expected);
-        // The process lives on, and the log has the traceback.
+        // The process keeps running, and the log contains the traceback.
         log.Texts.ShouldContain(line => line.StartsWith("ModuleRaised: m: ", StringComparison.Ordinal));
         module.Workers.Status.Processes.ShouldHaveSingleItem();
     }
@@ -305,12 +305,12 @@ public sealed class PythonModuleTests : IAsyncLifetime
                 if (number % 10 == 0) happened.Release();
             }
         })).ToList();
-        // Not where the tests take turns: the callers would take all that they can get meanwhile.
+        // Run outside the test framework's scheduler, where the callers would monopolize the threads.
         await Task.Run(async () =>
         {
             for (var last = 0; killed < Kills && !callers.Exists(caller => caller.IsCompleted); last = Volatile.Read(ref next))
             {
-                // Each of them while it works.
+                // Kill each process while it is working.
                 await EventuallyAsync(() => Volatile.Read(ref next) > last + 20 || callers.Exists(caller => caller.IsCompleted));
                 if (module.Workers.Status.Processes is not [var id, ..]) continue;
                 try
@@ -321,7 +321,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
                 }
                 catch (ArgumentException)
                 {
-                    // The last one, whose end has not been told yet.
+                    // The previous process is gone, but its exit has not been reported yet.
                 }
             }
         });
@@ -404,7 +404,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
         return result.IsNothing ? null : Encoding.UTF8.GetString(result.Json.Span);
     }
 
-    // Looks again whenever something was told.
+    // Checks the condition again after each log entry, warning or other signal.
     private async Task EventuallyAsync(Func<bool> isSo)
     {
         while (!isSo()) (await happened.WaitAsync(Limit)).ShouldBeTrue($"nothing happened within {Limit.TotalSeconds} s");

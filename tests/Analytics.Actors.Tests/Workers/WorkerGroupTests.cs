@@ -371,7 +371,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         }
     }
 
-    // In steps that the group's own looks fit into.
+    // Advances in steps that are short enough for the group's periodic checks.
     private void Pass(TimeSpan span)
     {
         for (var left = span; left > TimeSpan.Zero; left -= TimeSpan.FromMilliseconds(20))

@@ -9,10 +9,10 @@ namespace Analytics.Actors.Core.Records.Binary;
 /// </summary>
 internal sealed class BufferPool
 {
-    /// <summary>Larger buffers are made and forgotten.</summary>
+    /// <summary>The largest pooled buffer size. Larger buffers are allocated for each use.</summary>
     public const int LengthMax = 1024 * 1024;
 
-    /// <summary>What is kept of one size.</summary>
+    /// <summary>The maximum number of bytes that the pool retains for one buffer size.</summary>
     public const int KeptBytesMax = 16 * 1024 * 1024;
 
     // Powers of two from 1 KB to 1 MB.
@@ -21,10 +21,10 @@ internal sealed class BufferPool
     private readonly Lock gate = new();
     private readonly Stack<byte[]>[] kept = [.. Enumerable.Range(0, SizeCount).Select(_ => new Stack<byte[]>())];
 
-    // Of each size the fewest that were kept since the last time it was shrunk: so many were not needed.
+    // For each size, the lowest number of pooled buffers since the last call of Shrink. That many buffers were never needed.
     private readonly int[] unused = new int[SizeCount];
 
-    /// <summary>Of all records and envelopes of a process.</summary>
+    /// <summary>The pool for all records and envelopes of the process.</summary>
     public static BufferPool Shared { get; } = new();
 
     /// <summary>The total size of the buffers in the pool, in bytes.</summary>
@@ -33,7 +33,7 @@ internal sealed class BufferPool
         get { lock (gate) return kept.Sum(buffers => buffers.Sum(buffer => (long)buffer.Length)); }
     }
 
-    /// <summary>A buffer of at least this length, with anything in it.</summary>
+    /// <summary>Returns a buffer of at least this length. Its content is undefined.</summary>
     public byte[] Rent(int length)
     {
         if (length > LengthMax) return GC.AllocateUninitializedArray<byte>(length);
@@ -51,7 +51,7 @@ internal sealed class BufferPool
         return GC.AllocateUninitializedArray<byte>((int)size);
     }
 
-    /// <summary>Takes a buffer back that nobody looks at any more.</summary>
+    /// <summary>Returns a buffer to the pool. The buffer must not be used afterwards.</summary>
     public void Return(byte[] buffer)
     {
         var length = (uint)buffer.Length;
@@ -63,7 +63,7 @@ internal sealed class BufferPool
         }
     }
 
-    /// <summary>Forgets what nobody has needed since this was called before.</summary>
+    /// <summary>Releases the buffers that have not been needed since the previous call.</summary>
     public void Shrink()
     {
         lock (gate)

@@ -18,7 +18,7 @@ internal static class Compression
 
     private static readonly byte[] Frames = [0xFF, 6, 0, 0, .. "sNaPpY"u8];
 
-    // Xerial's form, which Java writes: this, two versions, then blocks with their lengths.
+    // The Xerial format, which Java writes, has this signature, two version numbers, and then length-prefixed blocks.
     private static readonly byte[] Blocks = [0x82, .. "SNAPPY"u8, 0];
     private const int BlocksHeader = 16;
 
@@ -34,7 +34,7 @@ internal static class Compression
     public static bool Matches(Wrapping method, ReadOnlySpan<byte> value) => method switch
     {
         Wrapping.Gzip => value.StartsWith((byte[])[0x1F, 0x8B, 8]),
-        // A header of two bytes: the method, the window, and a checksum over both.
+        // The two-byte header holds the method, the window size and a checksum of both.
         Wrapping.Zlib => value.Length > 2 && value[0] is 0x48 or 0x58 or 0x68 or 0x78 && ((value[0] << 8) | value[1]) % 31 == 0,
         Wrapping.Zstd => value.StartsWith((byte[])[0x28, 0xB5, 0x2F, 0xFD]),
         Wrapping.Lz4 => value.StartsWith((byte[])[0x04, 0x22, 0x4D, 0x18]),
@@ -70,11 +70,11 @@ internal static class Compression
         }
     }
 
-    // One block without anything around it, as most libraries compress a value: its length, then a piece as it is, with which JSON begins.
+    // Detects a raw Snappy block, as most libraries write it. The block has the uncompressed length, and then a literal that begins like JSON.
     private static bool IsBlock(ReadOnlySpan<byte> value)
     {
         var tag = value.IndexOfAnyInRange((byte)0, (byte)0x7F) + 1;
-        // A piece of one byte is none: UTF-16 looks so.
+        // A one-byte literal is not accepted, because UTF-16 text has the same pattern.
         if (tag is 0 or > 5 || tag >= value.Length || value[tag] == 0 || (value[tag] & 3) != 0) return false;
         var lengthBytes = Math.Max(0, (value[tag] >> 2) - 59);
         if (tag + 1 + lengthBytes >= value.Length || !Unwrapping.BeginsJson(value[(tag + 1 + lengthBytes)..])) return false;

@@ -28,7 +28,7 @@ internal static class Murmur2
         return hash ^ (hash >> 15);
     }
 
-    /// <summary>The partition of a key among <paramref name="partitions"/>.</summary>
+    /// <summary>Returns the partition of a key in a topic with this number of <paramref name="partitions"/>.</summary>
     public static int Partition(ReadOnlySpan<byte> key, int partitions) => (int)((Hash(key) & 0x7fffffff) % (uint)partitions);
 
     /// <inheritdoc cref="Partition(ReadOnlySpan{byte}, int)"/>

@@ -35,7 +35,7 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
         return this;
     }
 
-    /// <summary>What was written, until more is.</summary>
+    /// <summary>The bytes written so far. They are valid until the next write.</summary>
     public ReadOnlySpan<byte> Written => bytes.AsSpan(0, length);
 
     /// <summary>The same bytes as <see cref="Written"/>. They are valid until the buffer is written to, cleared or disposed.</summary>
@@ -43,7 +43,7 @@ internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 
     public void Clear() => length = 0;
 
-    /// <summary>What was written, the caller's own.</summary>
+    /// <summary>Returns a copy of the written bytes, which the caller owns.</summary>
     public byte[] ToArray()
     {
         var copy = GC.AllocateUninitializedArray<byte>(length);

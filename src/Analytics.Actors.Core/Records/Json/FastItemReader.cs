@@ -22,7 +22,7 @@ internal sealed class FastItemReader
     private JsonSlice station;
     private int stationRank;
 
-    /// <param name="members">What is looked for in an item of the topic.</param>
+    /// <param name="members">Locates the fields that are read from an item of the topic.</param>
     public FastItemReader(TopicConfiguration topic, FieldLocator members)
     {
         var envelope = EnvelopePlan.For(topic);
@@ -37,8 +37,8 @@ internal sealed class FastItemReader
         names = new FieldNameCache([.. all.Select((name, place) => (name, place))]);
     }
 
-    /// <summary>Reads a record; false says nothing of it.</summary>
-    /// <param name="id">Of the station: a slice of the record, unless it is written with escapes.</param>
+    /// <summary>Reads a record. A result of false only means that the fast path does not apply, so the record may still be valid.</summary>
+    /// <param name="id">The station id. It is a slice of the record unless it contains escapes.</param>
     public bool TryRead(ReadOnlyMemory<byte> record, out ReadOnlySpan<byte> id)
     {
         id = default;
@@ -51,7 +51,7 @@ internal sealed class FastItemReader
         return true;
     }
 
-    /// <summary>Tells where the members stand if it is the record that was read last; the same bytes elsewhere are not.</summary>
+    /// <summary>Returns the field positions if the span is the record that was read last. An equal copy of the bytes does not match.</summary>
     public bool TryLocate(ReadOnlySpan<byte> json, Span<JsonSlice> slices)
     {
         if (!isLocated || json.IsEmpty || item.Span != json) return false;
@@ -62,7 +62,7 @@ internal sealed class FastItemReader
     /// <summary>Drops the reference to the record's bytes, so that their buffer can be reused.</summary>
     public void Release() => item = default;
 
-    // Without blanks, and with no name that is new: of these there is little to do from one value to the next.
+    // Handles JSON without whitespace whose field names are all cached, which needs little work between values.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private bool TryWalkDense(ReadOnlySpan<byte> json)
     {
@@ -121,7 +121,7 @@ internal sealed class FastItemReader
     private bool Capture(int slot, ReadOnlySpan<byte> json, int start, int end)
     {
         ref readonly var member = ref asked[slot];
-        // The record's items may be in there.
+        // The field may hold the record's items, which requires the general path.
         if (member.IsEnvelope) return false;
         var slice = new JsonSlice(start, end - start, JsonScanner.Kind(json[start]));
         if (member.Slot >= 0) found[member.Slot] = slice;

@@ -9,7 +9,7 @@ internal readonly record struct JsonSlice(int Start, int Length, JsonTokenType K
 {
     public bool IsPresent => Length > 0;
 
-    /// <summary>Present and not null.</summary>
+    /// <summary>True if the value is present and not null.</summary>
     public bool HasValue => Length > 0 && Kind != JsonTokenType.Null;
 
     /// <summary>Returns a buffer for this many slices. Uses the stack buffer if it is large enough.</summary>
@@ -43,20 +43,20 @@ internal sealed class FieldLocator
         root.Finish();
     }
 
-    /// <summary>The slot that each path's slice is written to; equal paths share one.</summary>
+    /// <summary>The slot that receives the slice of each path. Equal paths share a slot.</summary>
     public int[] Slots { get; }
 
-    /// <summary>Objects on the way to a member have one, too.</summary>
+    /// <summary>The number of slots, including one for each intermediate object on a path.</summary>
     public int SlotCount { get; private set; }
 
-    /// <summary>The names with their slots; null where a path leads into nested objects.</summary>
+    /// <summary>The field names with their slots, or null if any path leads into a nested object.</summary>
     public IReadOnlyList<(byte[] Name, int Slot)>? Flat =>
         root.Children.Any(child => child.Children.Count > 0) ? null : [.. root.Children.Select(child => (child.Name, child.Slot))];
 
-    /// <summary>Fills <paramref name="found"/> (one per slot); false where the bytes are not one JSON object.</summary>
+    /// <summary>Fills <paramref name="found"/> with one slice per slot. Returns false if the bytes are not a JSON object.</summary>
     public bool TryLocate(ReadOnlySpan<byte> json, Span<JsonSlice> found) => TryLocate(json, found, out _);
 
-    /// <param name="repeat">The first member that the object has twice; null where it has none.</param>
+    /// <param name="repeat">The name of the first duplicate field, or null if there is none.</param>
     public bool TryLocate(ReadOnlySpan<byte> json, Span<JsonSlice> found, out string? repeat)
     {
         found.Clear();
@@ -65,14 +65,14 @@ internal sealed class FieldLocator
         return JsonScanner.At(json, at) == '{' && Walk(json, at, root, found, RecordSplitter.DepthMax - 1, out repeat) > 0;
     }
 
-    /// <summary>Where the member is that the first path names; nowhere, if the bytes are not one JSON object or lack it.</summary>
+    /// <summary>Locates the field of the first path. The slice is absent if the bytes are not a JSON object or lack the field.</summary>
     public JsonSlice First(ReadOnlySpan<byte> json)
     {
         var found = JsonSlice.Buffer(stackalloc JsonSlice[8], SlotCount);
         return TryLocate(json, found) ? found[Slots[0]] : default;
     }
 
-    /// <summary>Looks through the object at a place; the place behind it, or -1.</summary>
+    /// <summary>Scans the object that starts at <paramref name="at"/>. Returns the position after the object, or -1.</summary>
     private static int Walk(ReadOnlySpan<byte> json, int at, Node node, Span<JsonSlice> found, int levels, out string? repeat)
     {
         repeat = null;
@@ -109,10 +109,10 @@ internal sealed class FieldLocator
         public int Slot => slot;
         public List<Node> Children { get; } = [];
 
-        /// <summary>The names of objects at this place; their slots are places among the children.</summary>
+        /// <summary>The field names at this node. Their slots are indexes into <see cref="Children"/>.</summary>
         public FieldNameCache Names { get; private set; } = new([]);
 
-        /// <summary>To be called when all children are there.</summary>
+        /// <summary>Builds the name caches. Call this method after adding all children.</summary>
         public void Finish()
         {
             Names = new FieldNameCache([.. Children.Select((child, place) => (child.Name, place))]);

@@ -15,7 +15,7 @@ internal static class JsonBytes
 {
     private const int NumberBytesMax = 32;
 
-    // Below it a double tells all thousandths apart.
+    // Below this value, a double distinguishes all multiples of 0.001.
     private const double ExactBelow = 1e12;
 
     private static readonly SearchValues<char> Unescaped = SearchValues.Create("-./0123456789:ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz");
@@ -45,7 +45,7 @@ internal static class JsonBytes
         return to.Add("]"u8);
     }
 
-    /// <summary>Adds the comma before all but the first item.</summary>
+    /// <summary>Appends a comma before every item except the first.</summary>
     public static PooledBuffer Separate(this PooledBuffer to, int index) => index == 0 ? to : to.Add(","u8);
 
     public static PooledBuffer AddNumber(this PooledBuffer to, long number)
@@ -55,7 +55,7 @@ internal static class JsonBytes
         return to;
     }
 
-    /// <summary>Adds a finite number. Most are seconds that were counted in ms, whose shortest digits need no search.</summary>
+    /// <summary>Appends a finite number. Most values are seconds with millisecond precision, so they skip the search for the shortest digits.</summary>
     public static PooledBuffer AddNumber(this PooledBuffer to, double number)
     {
         var thousandths = (long)Math.Round(number * 1_000);

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Core.Records.Json;
 /// </summary>
 internal static class JsonScanner
 {
-    /// <summary>A step that failed.</summary>
+    /// <summary>The position that a failed scan returns.</summary>
     public const int Failed = -1;
 
     /// <summary>Returns the position of the next byte that is not whitespace.</summary>
@@ -24,7 +24,7 @@ internal static class JsonScanner
         return at;
     }
 
-    /// <summary>The byte at a place; 0, which begins nothing, behind the end.</summary>
+    /// <summary>Returns the byte at a position, or 0 past the end. No JSON token starts with 0.</summary>
     public static byte At(ReadOnlySpan<byte> json, int at) => (uint)at < (uint)json.Length ? json[at] : (byte)0;
 
     /// <summary>Returns the position after the value that starts at <paramref name="at"/>.</summary>
@@ -52,7 +52,7 @@ internal static class JsonScanner
         }
     }
 
-    /// <summary>What kind of value begins with a byte, given that one does.</summary>
+    /// <summary>Returns the kind of a valid JSON value from its first byte.</summary>
     public static JsonTokenType Kind(byte first) => first switch
     {
         (byte)'"' => JsonTokenType.String,
@@ -91,7 +91,7 @@ internal static class JsonScanner
         at++;
         while ((uint)at < (uint)json.Length)
         {
-            // Near the end a block begins before the place, and its first bits do not count.
+            // Near the end of the input, the block starts before the current position, so its first bits are shifted out.
             var from = Math.Min(at, json.Length - Vector256<byte>.Count);
             if (from < 0) return EscapedText(json, at);
             var stops = Stops(json, from) >> (at - from);
@@ -107,7 +107,7 @@ internal static class JsonScanner
         return Failed;
     }
 
-    /// <summary>A bit for each byte of a block at which a text ends, or goes on otherwise than with itself.</summary>
+    /// <summary>Returns a mask with one bit for each quote, backslash or control character in the block.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint Stops(ReadOnlySpan<byte> json, int at)
     {
@@ -116,7 +116,7 @@ internal static class JsonScanner
             | Vector256.LessThan(bytes, Vector256.Create((byte)' '))).ExtractMostSignificantBits();
     }
 
-    /// <summary>The same, byte by byte, from inside the text on.</summary>
+    /// <summary>Skips the rest of a string byte by byte, starting from a position inside the string.</summary>
     private static int EscapedText(ReadOnlySpan<byte> json, int at)
     {
         while ((uint)at < (uint)json.Length)
@@ -156,18 +156,14 @@ internal static class JsonScanner
         }
     }
 
-    /// <summary>
-    /// The longest number that begins here, with a digit; whoever asks finds out whether something follows that does not belong there.
-    /// </summary>
-    /// <remarks>
-    /// A sign is left to <see cref="AnyNumber"/> before this is called: compiled ahead, as published programs are, with .NET 10.0.12, a test for no
-    /// digit at all was lost here, and a negative number had no end.
-    /// </remarks>
+    /// <summary>Skips the longest number that starts here with a digit. The caller checks that a valid token follows.</summary>
+    /// <remarks>Callers must pass a signed number to <see cref="AnyNumber"/> instead. Published builds are compiled ahead of time, and there .NET 10.0.12
+    /// drops a check for zero digits in this method, so the end of a negative number is not found.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int Number(ReadOnlySpan<byte> json, int at)
     {
         if (at > json.Length - Vector128<byte>.Count) return AnyNumber(json, at);
-        // Most are short, without a sign or an exponent: digits, or digits, a point and digits. A bit for each byte that is no digit:
+        // Most numbers are short and have no sign or exponent. The mask has one bit for each byte that is not a digit.
         var bytes = Vector128.LoadUnsafe(ref MemoryMarshal.GetReference(json), (nuint)at);
         var others = Vector128.GreaterThan(bytes - Vector128.Create((byte)'0'), Vector128.Create((byte)9)).ExtractMostSignificantBits();
         var length = BitOperations.TrailingZeroCount(others);
@@ -227,8 +223,8 @@ internal static class JsonScanner
         {
             var end = SkipShortValue(json, at, levels);
             if (end < 0) return Failed;
-            // Elements are mostly as long as the one before. Where the processor guesses so, it begins with the next one before it
-            // knows where this one ends.
+            // An element usually has the same length as the previous one. With this branch, the CPU can speculatively start on the next element before it
+            // knows where the current one ends.
             if (end - at == length)
             {
                 at += length;

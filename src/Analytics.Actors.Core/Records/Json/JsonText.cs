@@ -14,14 +14,14 @@ internal static class JsonText
     public static readonly byte[] Null = "null"u8.ToArray();
     public static readonly byte[] Zero = "0"u8.ToArray();
 
-    /// <summary>An integer by its form: 10 is one, 10.0 and 1e1 are not.</summary>
+    /// <summary>Returns true if the number is written as an integer. For example, 10 qualifies, but 10.0 and 1e1 do not.</summary>
     public static bool IsInteger(ReadOnlySpan<byte> number) => number.IndexOfAny((byte)'.', (byte)'e', (byte)'E') < 0;
 
     public static bool IsNull(ReadOnlySpan<byte> value) => value.SequenceEqual("null"u8);
 
     /// <summary>
-    /// Reads a JSON number. <paramref name="exact"/> tells whether the double, written back, gives the same value (and an
-    /// integer its digits again); where it does not, the text itself must be kept.
+    /// Reads a JSON number. <paramref name="exact"/> is true if formatting the double gives the same value, and the same digits for an integer. Otherwise
+    /// the caller must keep the original text.
     /// </summary>
     public static double ReadNumber(ReadOnlySpan<byte> text, out bool exact)
     {
@@ -31,21 +31,19 @@ internal static class JsonText
             return double.NaN;
         }
 
-        // Up to 15 digits without an exponent a double holds every decimal apart from every other.
+        // A double distinguishes all decimals that have up to 15 digits and no exponent.
         exact = (text.Length <= 15 && text.IndexOfAny((byte)'e', (byte)'E') < 0) || IsExact(text, value);
         return value;
     }
 
-    /// <summary>Writes a finite double as the shortest text that reads back as the same; 10.0 becomes 10. Needs 32 bytes.</summary>
+    /// <summary>Writes a finite double as the shortest text that round-trips, so 10.0 becomes 10. The destination needs 32 bytes.</summary>
     public static int FormatNumber(double value, Span<byte> destination)
     {
         value.TryFormat(destination, out var written, default, CultureInfo.InvariantCulture);
         return written;
     }
 
-    /// <summary>
-    /// An escaped text that names half a surrogate pair is valid JSON but no text: it can be neither decoded nor stored.
-    /// </summary>
+    /// <summary>Returns true if an escaped string contains an unpaired surrogate. Such a string is valid JSON but cannot be decoded or stored.</summary>
     public static bool HasLoneSurrogate(ReadOnlySpan<byte> escaped)
     {
         while (true)
@@ -67,7 +65,7 @@ internal static class JsonText
         }
     }
 
-    /// <summary>The text that a JSON string without half surrogate pairs spells, quotes and all, as UTF-8.</summary>
+    /// <summary>Decodes a quoted JSON string to UTF-8. The string must not contain unpaired surrogates.</summary>
     public static byte[] Decode(ReadOnlySpan<byte> quoted)
     {
         var reader = new Utf8JsonReader(quoted);
@@ -100,7 +98,7 @@ internal static class JsonText
         return shown.ToString();
     }
 
-    /// <summary>The words used in rejections for a JSON value.</summary>
+    /// <summary>Returns the description of a JSON value kind for rejection messages.</summary>
     public static string KindName(JsonTokenType kind) => kind switch
     {
         JsonTokenType.String => "a string",
@@ -116,7 +114,7 @@ internal static class JsonText
     {
         unit = 0;
         return text.Length >= 6 && text[0] == (byte)'\\' && text[1] == (byte)'u'
-            // int.TryParse would pass over zero bytes behind the digits.
+            // int.TryParse would ignore trailing zero bytes.
             && Utf8Parser.TryParse(text.Slice(2, 4), out unit, out int read, 'x') && read == 4;
     }
 
@@ -125,7 +123,7 @@ internal static class JsonText
         if (!double.IsFinite(value)) return false;
         Span<byte> buffer = stackalloc byte[32];
         ReadOnlySpan<byte> written = buffer[..FormatNumber(value, buffer)];
-        // A large integer written with an exponent has the right value but is no integer any more for most readers.
+        // A large integer that is formatted with an exponent keeps its value, but most readers do not treat it as an integer.
         if (IsInteger(text) && !IsInteger(written)) return false;
         return SignificantDigits.Of(text).SameAs(SignificantDigits.Of(written));
     }
@@ -149,7 +147,7 @@ internal static class JsonText
             long exponent = 0;
             if (mark >= 0)
             {
-                // An exponent that does not fit a long belongs to no finite double, and zero has none.
+                // An exponent that overflows a long cannot belong to a finite, nonzero double. The exponent of zero is ignored.
                 if (!long.TryParse(text[(mark + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)) exponent = int.MaxValue;
                 exponent = Math.Clamp(exponent, int.MinValue, int.MaxValue);
             }

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Core.Records.Json;
 /// <param name="asked">The slot of each field that is read.</param>
 internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
 {
-    /// <summary>No slot: nobody asks for the member.</summary>
+    /// <summary>The slot value of a field that is not read.</summary>
     public const int NoSlot = -1;
 
     /// <summary>
@@ -23,7 +23,7 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
     /// </summary>
     public const int VariantBase = -4;
 
-    // Objects whose names are data have no end of names; they begin anew now and then, which costs little if it is seldom.
+    // Objects that use data as field names have an unbounded number of names. A full table is therefore reset, rarely enough to stay cheap.
     private const int MissesBeforeRenewal = 10_000;
 
     private int misses;
@@ -31,8 +31,8 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
     /// <summary>The current table. Threads may share it, because a published table is immutable, and either of two concurrent updates is valid.</summary>
     public FieldNameTable Table { get; private set; } = FieldNameTable.Empty;
 
-    /// <summary>Adds a name that a table lacks; null where it is not to be kept.</summary>
-    /// <param name="quoted">As it is written, with its quotes.</param>
+    /// <summary>Adds a name that the table lacks. Returns the new table, or null if the name cannot be cached.</summary>
+    /// <param name="quoted">The name as written, including its quotes.</param>
     public FieldNameTable? Learn(FieldNameTable table, ReadOnlySpan<byte> quoted)
     {
         if (table.Count == FieldNameTable.CountMax)
@@ -42,11 +42,11 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
         }
 
         var name = JsonText.Unescape(quoted);
-        // One that is there with other escapes is a repeat that the numbers of the table would not show.
+        // A name that is already cached with different escapes would get a second number, which would hide a duplicate.
         return quoted.Length > FieldNameTable.BytesMax || table.Has(name) ? null : Table = table.With(quoted, name, SlotOf(name));
     }
 
-    /// <param name="name">Without its quotes, and without escapes.</param>
+    /// <param name="name">The unescaped name without quotes.</param>
     public int SlotOf(ReadOnlySpan<byte> name)
     {
         var slot = NoSlot;
@@ -67,7 +67,7 @@ internal sealed class FieldNameTable
     // The field scanner has one bit per name.
     public const int CountMax = 128;
 
-    // Of a name with its quotes: nobody's names are longer, and they stay in memory.
+    // The maximum length of a name, including its quotes. Real names are shorter, and cached names stay in memory.
     public const int BytesMax = 258;
 
     public static readonly FieldNameTable Empty = new([]);
@@ -76,7 +76,7 @@ internal sealed class FieldNameTable
 
     private readonly Entry[] entries;
 
-    // Number of an entry plus 1, by hash; 0 is free.
+    // A hash table of entry numbers plus 1. The value 0 marks an empty bucket.
     private readonly byte[] buckets = new byte[Buckets];
 
     private FieldNameTable(Entry[] entries)
@@ -106,7 +106,7 @@ internal sealed class FieldNameTable
         return false;
     }
 
-    /// <summary>The length of a name with its quotes and the colon if it stands at this place; else 0.</summary>
+    /// <summary>Returns the length of the name, including its quotes and the colon, if the name is at this position. Otherwise returns 0.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Match(int number, ReadOnlySpan<byte> json, int at)
     {
@@ -119,7 +119,7 @@ internal sealed class FieldNameTable
         return (equal | entry.Behind) == uint.MaxValue ? spelling.Length : 0;
     }
 
-    /// <summary>The number of the name that stands here with its colon, and the length of both; -1 where it is not known.</summary>
+    /// <summary>Returns the number of the name at this position, or -1 if the name is unknown. The length includes the quotes and the colon.</summary>
     public int FindAt(ReadOnlySpan<byte> json, int at, out int length)
     {
         length = 0;
@@ -130,7 +130,7 @@ internal sealed class FieldNameTable
         return Find(json[at..end]);
     }
 
-    /// <summary>The number of a name; -1 where it is not known.</summary>
+    /// <summary>Returns the number of a name, or -1 if the name is unknown.</summary>
     public int Find(ReadOnlySpan<byte> quoted)
     {
         for (var at = Hash(quoted); buckets[at] != 0; at = (at + 1) % Buckets)
@@ -138,7 +138,7 @@ internal sealed class FieldNameTable
         return -1;
     }
 
-    // With its quotes a name has two bytes at least. Equal hashes cost a comparison, and there are few names.
+    // A quoted name has at least two bytes. A weak hash is enough, because there are few names and a collision costs only one comparison.
     private static int Hash(ReadOnlySpan<byte> quoted)
     {
         const ulong multiplier = 0x9E3779B97F4A7C15;
@@ -156,10 +156,10 @@ internal sealed class FieldNameTable
         public readonly byte[] Name;
         public readonly int Slot;
 
-        // A bit for each byte of the head behind the spelling.
+        // One bit for each byte of Head that lies past the end of Spelling.
         public readonly uint Behind;
 
-        /// <param name="spelling">The name with its quotes and the colon.</param>
+        /// <param name="spelling">The name, including its quotes and the colon.</param>
         public Entry(byte[] spelling, byte[] name, int slot)
         {
             (Spelling, Name, Slot) = (spelling, name, slot);
@@ -176,10 +176,10 @@ internal sealed class FieldNameTable
 /// <summary>Iterates over the fields of one JSON object and detects duplicate names. Malformed JSON ends the iteration.</summary>
 internal ref struct FieldScanner
 {
-    /// <summary>The object has been read to its end.</summary>
+    /// <summary>The scanner has reached the end of the object.</summary>
     public const int End = -2;
 
-    /// <summary>It is not JSON, or its names are no texts.</summary>
+    /// <summary>The JSON is malformed, or a field name is not a valid string.</summary>
     public const int Failed = -3;
 
     private readonly ReadOnlySpan<byte> json;
@@ -189,10 +189,10 @@ internal ref struct FieldScanner
     private int expected;
     private bool isBegun;
 
-    // Set from the first name on that is not kept: all names of the object, of which the table then has none.
+    // All field names of the object so far. The set is created at the first name that cannot be cached, and replaces the table from then on.
     private HashSet<string>? all;
 
-    /// <param name="at">The place of the object's brace.</param>
+    /// <param name="at">The position of the object's opening brace.</param>
     public FieldScanner(ReadOnlySpan<byte> json, int at, FieldNameCache names)
     {
         this.json = json;
@@ -202,8 +202,7 @@ internal ref struct FieldScanner
     }
 
     /// <summary>
-    /// The place of the value of the member just met: the caller moves it behind the value, and at the end it is behind the
-    /// object.
+    /// The position of the current field's value. The caller must advance it past the value. At the end, it is the position after the object.
     /// </summary>
     public int At { get; set; }
 
@@ -211,8 +210,8 @@ internal ref struct FieldScanner
     public string? Duplicate { get; private set; }
 
     /// <summary>
-    /// Goes to the next member; returns its slot, <see cref="FieldNameCache.NoSlot"/> or one from <see cref="FieldNameCache.VariantBase"/> down, or
-    /// <see cref="End"/> or <see cref="Failed"/>.
+    /// Advances to the next field. Returns its slot, <see cref="FieldNameCache.NoSlot"/>, a variant slot at or below
+    /// <see cref="FieldNameCache.VariantBase"/>, <see cref="End"/> or <see cref="Failed"/>.
     /// </summary>
     public int Next()
     {
@@ -270,7 +269,7 @@ internal ref struct FieldScanner
         return End;
     }
 
-    /// <summary>The number of a name in the table, which learns it if it can; else -1.</summary>
+    /// <summary>Returns the number of a name and adds the name to the table if necessary. Returns -1 if the name cannot be cached.</summary>
     private int Find(ReadOnlySpan<byte> quoted)
     {
         if (all is not null) return -1;

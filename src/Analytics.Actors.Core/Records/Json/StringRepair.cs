@@ -46,7 +46,7 @@ internal static class StringRepair
             rest = rest[length..];
         }
 
-        // Common Chinese characters have two bytes, both of them high; accented letters one, among others.
+        // In GBK, common Chinese characters are pairs of high bytes. In windows-1252, an accented letter is a single high byte between ASCII bytes.
         var encoding = text.Count((byte)0) > text.Length / 4 ? "truncated UTF-16" : areEven ? "GBK" : areSingle ? "windows-1252" : null;
         return new Rejection("invalid-utf8",
             $"{what} is not valid UTF-8{(encoding is null ? "" : $" (probably {encoding})")}. Configure the producer to write UTF-8.");
@@ -89,7 +89,7 @@ internal static class StringRepair
 
     private static void AddUnit(List<byte> to, int unit) => to.AddRange(Encoding.ASCII.GetBytes($"\\u{unit:x4}"));
 
-    // A text of at most so many bytes may end in the middle of its last character. One that has no other beyond ASCII is in another encoding.
+    // A string that was truncated to a byte limit may end inside its last character. If the rest of the string is ASCII, assume another encoding instead.
     private static ReadOnlySpan<byte> WithoutCutCharacter(ReadOnlySpan<byte> text, out bool isCut)
     {
         var start = text.Length - 1;

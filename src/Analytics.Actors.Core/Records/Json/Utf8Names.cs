@@ -15,14 +15,14 @@ internal sealed class Utf8Names : IEqualityComparer<string>, IAlternateEqualityC
     private const int StackBytesMax = 1024;
     private const ulong Multiplier = 0x9e3779b97f4a7c15;
 
-    // Another one in each process, as string's own: nobody can prepare names that all meet in one bucket.
+    // The seed differs per process, like the seed of string hashes, so that an attacker cannot craft colliding names.
     private static readonly ulong Seed = (ulong)HashCode.Combine(nameof(Utf8Names)) * Multiplier;
 
     public bool Equals(string? left, string? right) => string.Equals(left, right);
 
     public bool Equals(ReadOnlySpan<byte> bytes, string text)
     {
-        // A character that is not ASCII takes two or three bytes.
+        // A non-ASCII character takes two or three bytes per UTF-16 code unit, so equal lengths imply ASCII.
         if (bytes.Length == text.Length) return Ascii.Equals(bytes, text);
         if (bytes.Length < text.Length || bytes.Length > 3 * text.Length) return false;
         if (bytes.Length > StackBytesMax) return bytes.SequenceEqual(Encoding.UTF8.GetBytes(text));

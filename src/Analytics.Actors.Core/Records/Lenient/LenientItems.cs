@@ -9,12 +9,12 @@ internal sealed class LenientItems(int rank, ReadOnlyMemory<byte> source)
     private readonly List<(int Start, int End)> places = [];
     private readonly Dictionary<int, Rejection> broken = [];
 
-    /// <summary>Of the list in the envelope; the lowest one counts.</summary>
+    /// <summary>The rank of the list in the envelope. The lowest rank wins.</summary>
     public int Rank => rank;
 
     public int Count => places.Count;
 
-    /// <param name="wrong">Why nothing of it can be used; else null.</param>
+    /// <param name="wrong">The reason why the item is unusable, or null if it is usable.</param>
     public void Add(int start, int end, Rejection? wrong = null)
     {
         if (wrong is { } reason) broken.Add(places.Count, reason);

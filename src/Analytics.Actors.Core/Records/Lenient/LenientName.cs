@@ -11,7 +11,7 @@ internal enum NameMatch { None, Variant, Exact }
 /// </summary>
 internal static class LenientName
 {
-    /// <param name="written">Without its quotes and escapes.</param>
+    /// <param name="written">The unescaped name without quotes.</param>
     public static NameMatch Compare(ReadOnlySpan<byte> written, ReadOnlySpan<byte> declared)
     {
         if (written.SequenceEqual(declared)) return NameMatch.Exact;

@@ -9,11 +9,11 @@ namespace Analytics.Actors.Core.Records.Lenient;
 /// </summary>
 internal static class LenientNumber
 {
-    // More digits than anybody writes; a bound for the work on what is no number.
+    // Longer than any real number. The limit bounds the work for text that is not a number.
     private const int LengthMax = 512;
 
-    /// <summary>The number as JSON, with its exact digits; null where the text is none, or not certainly one.</summary>
-    /// <param name="text">Without blanks around it.</param>
+    /// <summary>Returns the number as JSON with its exact digits, or null if the text is not a number or is ambiguous.</summary>
+    /// <param name="text">The trimmed text.</param>
     public static byte[]? Read(ReadOnlySpan<byte> text)
     {
         if (text.Length > LengthMax) return null;
@@ -61,7 +61,7 @@ internal static class LenientNumber
         return Encoding.ASCII.GetBytes(string.Concat(number, exponent));
     }
 
-    /// <summary>Finds what separates the fraction, -1 where there is none; false where it cannot be told from what separates thousands.</summary>
+    /// <summary>Finds the decimal separator, or -1 if there is none. Returns false if it could also be a thousands separator.</summary>
     private static bool TryFindPoint(ReadOnlySpan<char> text, out int point)
     {
         point = text.LastIndexOfAny('.', ',');
@@ -71,16 +71,16 @@ internal static class LenientNumber
         var hasOther = text[..point].IndexOfAny(sign == '.' ? ',' : '.', ' ', '\'') >= 0;
         if (!isAlone)
         {
-            // Twice the same sign separates thousands, and nothing else stands beside it.
+            // A separator that appears twice is a thousands separator, and no other kind of separator may appear with it.
             point = -1;
             return !hasOther;
         }
 
-        // Programs write a point, so that it is one; a comma with three digits behind it may be either.
+        // A single point is always a decimal point, because programs write it that way. A comma followed by three digits is ambiguous.
         return sign == '.' || hasOther || point > 3 || point == 0 || text[0] == '0' || text.Length - point - 1 != 3;
     }
 
-    /// <summary>Joins groups of three digits, of which the first may be shorter.</summary>
+    /// <summary>Joins groups of three digits. The first group may be shorter.</summary>
     private static bool TryJoin(ReadOnlySpan<char> whole, char point, Span<char> digits, out int count)
     {
         count = 0;

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Records.Lenient;
 /// </summary>
 internal ref partial struct LenientReader
 {
-    // In the place of an item that cannot be read: no item, but a value.
+    // Replaces an unreadable item. It is a valid JSON value but not a valid item.
     private static readonly byte[] Placeholder = JsonText.Zero;
 
     private int Items(int at, ValueSchema due, int levels)
@@ -23,7 +23,7 @@ internal ref partial struct LenientReader
                 break;
             }
 
-            // A comma with nothing in front of it is no item.
+            // Drop a stray comma. It does not count as an item.
             if (json[at] == ',')
             {
                 edits.Add((at, at + 1, []));
@@ -36,7 +36,7 @@ internal ref partial struct LenientReader
             (fault, faultAt, flaw) = ("", at, null);
             var end = Value(at, due.Element, levels);
             var next = end < 0 ? 0 : JsonScanner.SkipSpace(json, end);
-            // Where the list does not end, an item that was not closed may have others inside.
+            // If the list is truncated, an unclosed item may contain the following items.
             if (end >= 0 && (next == json.Length ? NextItem(start, UsualBeginning(start)) < 0 : json[next] is (byte)',' or (byte)']'))
             {
                 Add(items, start, end, mark, flaw);
@@ -75,9 +75,7 @@ internal ref partial struct LenientReader
         return isTruncated ? json.Length : at + 1;
     }
 
-    /// <summary>
-    /// One value after the other, as writers send them that keep lines for a while: these are the items. One that is broken ends with its line.
-    /// </summary>
+    /// <summary>Reads consecutive values as items, as sent by producers that buffer JSON Lines. A malformed value ends at the end of its line.</summary>
     private int Values(int at, ValueSchema list)
     {
         var items = new LenientItems(list.Rank ?? 0, source);
@@ -110,7 +108,7 @@ internal ref partial struct LenientReader
 
     private readonly Rejection ItemFault(int start) => JsonFaults.NotJson("item", json[start..], faultAt - start, fault.Length > 0 ? fault : "an object");
 
-    /// <summary>Notes an item; in the place of one that cannot be used something else stands, so that the others can be told apart.</summary>
+    /// <summary>Records an item. An unusable item is replaced by a placeholder, so that the other items can still be separated.</summary>
     private void Add(LenientItems items, int start, int end, int mark, Rejection? wrong)
     {
         if (items.Count == itemsMax) throw new TooManyItemsException(itemsMax);
@@ -120,7 +118,7 @@ internal ref partial struct LenientReader
         edits.Add((start, end, Placeholder));
     }
 
-    /// <summary>The list ends with what is broken from here on.</summary>
+    /// <summary>Rejects the rest of the input as one item and closes the list.</summary>
     private void End(LenientItems items, int start, Rejection why)
     {
         var isFirst = items.Count == 0;
@@ -145,7 +143,7 @@ internal ref partial struct LenientReader
         return behind > start && JsonScanner.At(json, behind) is (byte)',' or (byte)']' ? behind : ListEnd(start);
     }
 
-    /// <summary>The bracket behind the last item: what follows it is the rest of the record.</summary>
+    /// <summary>Finds the closing bracket of the list, which is the bracket that a valid rest of the record follows.</summary>
     private int ListEnd(int start)
     {
         for (var from = start; from < json.Length && lookahead <= LookaheadMax;)
@@ -158,7 +156,7 @@ internal ref partial struct LenientReader
             var rest = JsonScanner.SkipSpace(json, from);
             if (rest == json.Length) return end;
             if (json[rest] is not ((byte)',' or (byte)'}')) continue;
-            // The rest of an object, as one of its own: {"":0, ...}.
+            // Parse the rest of the enclosing object as a separate object: {"":0, ...}.
             var whole = new LenientReader((byte[])[.. "{\"\":0"u8, .. json[rest..]]);
             lookahead += json.Length - rest;
             if (whole.ReadAll(ValueSchema.Any) is not null) return end;
@@ -167,7 +165,7 @@ internal ref partial struct LenientReader
         return Failed;
     }
 
-    /// <summary>The comma in front of the next object that begins with a name, and that can be read as an item of the list.</summary>
+    /// <summary>Finds the comma before the next object that starts with the given field name and parses as an item of the list.</summary>
     private int NextItem(int start, scoped ReadOnlySpan<byte> beginning)
     {
         if (beginning.IsEmpty) return Failed;
@@ -196,7 +194,7 @@ internal ref partial struct LenientReader
 
     private readonly ReadOnlySpan<byte> UsualBeginning(int start) => usualBeginning.IsEmpty ? Beginning(start) : usualBeginning;
 
-    /// <summary>The first name of the object that begins here, with its quotes; empty where none does.</summary>
+    /// <summary>Returns the quoted first field name of the object at this position, or an empty span if there is none.</summary>
     private readonly ReadOnlySpan<byte> Beginning(int at)
     {
         if (JsonScanner.At(json, at) != '{') return default;

@@ -24,14 +24,14 @@ internal ref partial struct LenientReader
     private readonly ReadOnlyMemory<byte> source;
     private readonly ReadOnlySpan<byte> json;
 
-    // In the order of their places.
+    // Sorted by position.
     private readonly List<(int Start, int End, byte[] Text)> edits = [];
 
     // What was expected at the first fault, and where.
     private string fault = "";
     private int faultAt;
 
-    // What is JSON, and still cannot be used: it costs the item that it is in, or else the record.
+    // A defect that makes well-formed JSON unusable. It rejects the enclosing item, or the record if it is outside all items.
     private Rejection? flaw;
 
     private LenientItems? found;
@@ -56,15 +56,15 @@ internal ref partial struct LenientReader
 
     private static readonly Rejection TooDeep = new("too-deep", $"The record exceeds the maximum nesting depth of {RecordSplitter.DepthMax} levels.");
 
-    /// <summary>What a text means; the same memory where that is what it says, null where it is not JSON even so, or cannot be used.</summary>
+    /// <summary>Returns the repaired JSON, or the same memory if no repair is needed. Returns null if the text is unrepairable or unusable.</summary>
     public static ReadOnlyMemory<byte>? Read(ReadOnlyMemory<byte> text, ValueSchema due)
     {
         var meant = Read(text, due, out _, out var flaw);
         return flaw is null ? meant : default(ReadOnlyMemory<byte>?);
     }
 
-    /// <param name="items">The items of the record, where it has a list of them.</param>
-    /// <param name="flaw">Why nothing of the record can be used, though it is JSON.</param>
+    /// <param name="items">The items of the record, if it has a list of items.</param>
+    /// <param name="flaw">The reason why the whole record is unusable although it is JSON.</param>
     /// <exception cref="TooManyItemsException">A list has more than <paramref name="itemsMax"/> items.</exception>
     public static ReadOnlyMemory<byte>? Read(
         ReadOnlyMemory<byte> text, ValueSchema due, out LenientItems? items, out Rejection? flaw, int itemsMax = int.MaxValue)
@@ -78,7 +78,7 @@ internal ref partial struct LenientReader
                 return meant;
             }
 
-            // Another way to find where a broken item ends makes a difference only where there was one.
+            // Another recovery strategy helps only if the list had a malformed item.
             if (!reader.hasTriedRecovery) break;
         }
 
@@ -88,7 +88,7 @@ internal ref partial struct LenientReader
 
     private ReadOnlyMemory<byte>? ReadAll(ValueSchema due)
     {
-        // Behind a text it pads, in front it is something else: the prefix of a schema registry, or a length.
+        // A trailing zero byte is padding, but a leading one is a schema registry prefix or a length.
         if (JsonScanner.At(json, 0) == 0) return null;
         json.Overlaps(LenientText.Trim(json), out var start);
         if (JsonScanner.SkipSpace(json, 0) < start) edits.Add((0, start, []));
@@ -123,8 +123,8 @@ internal ref partial struct LenientReader
         return written;
     }
 
-    /// <summary>Reads the value at a place; the place behind it, or -1.</summary>
-    /// <param name="levels">How many levels of objects and lists it may have; what is deeper is a flaw.</param>
+    /// <summary>Reads the value at a position. Returns the position after the value, or -1.</summary>
+    /// <param name="levels">The maximum nesting depth of objects and lists. Deeper nesting is a flaw.</param>
     private int Value(int at, ValueSchema due, int levels)
     {
         switch (JsonScanner.At(json, at))
@@ -163,9 +163,7 @@ internal ref partial struct LenientReader
         return end;
     }
 
-    /// <summary>
-    /// Objects in a list, one for each gun, where lists are due that have a value for each: the members of these objects are these lists.
-    /// </summary>
+    /// <summary>Converts a list of objects, one per gun, to an object of lists if the schema expects a list with one value per gun in every field.</summary>
     private int Transposed(int at, ValueSchema due, int levels)
     {
         var end = JsonScanner.SkipValue(json, at, levels);
@@ -176,7 +174,7 @@ internal ref partial struct LenientReader
         return end;
     }
 
-    /// <summary>An object with a list for each member of several objects; null where they are none.</summary>
+    /// <summary>Converts a list of objects to an object with one list per field. Returns null if an element is not an object.</summary>
     public static byte[]? Transposed(JsonElement list)
     {
         var objects = list.EnumerateArray().ToList();
@@ -203,7 +201,7 @@ internal ref partial struct LenientReader
         return lists.WrittenSpan.ToArray();
     }
 
-    /// <summary>A list where an object is due: if it holds just one, that is meant.</summary>
+    /// <summary>Handles a list where an object is expected. A list with a single object is unwrapped.</summary>
     private int OnlyElement(int at, ValueSchema due, int levels)
     {
         if (Transposed(at, due, levels) is var behind and >= 0) return behind;
@@ -245,7 +243,7 @@ internal ref partial struct LenientReader
     private readonly bool IsDelimiter(int at) =>
         (uint)at >= (uint)json.Length || json[at] is (byte)',' or (byte)']' or (byte)'}' or (byte)' ' or (byte)'\n' or (byte)'\r' or (byte)'\t';
 
-    /// <summary>A value in an object that names its type; -1 where it is none such.</summary>
+    /// <summary>Unwraps a value from an object that names its type. Returns -1 if the object is not such a wrapper.</summary>
     private int Typed(int at, ValueSchema due, int levels)
     {
         var end = JsonScanner.SkipValue(json, at, levels);
@@ -298,7 +296,7 @@ internal ref partial struct LenientReader
             return meant.Value.ToArray();
         }
 
-        // One text in the place of a list of texts, unless it is a list in a way of its own.
+        // Wrap a single string where a list is expected, unless it contains separators and may itself be a list.
         if (due.Kind != FieldType.List || due.Element.Kind == FieldType.Object || Encoding.UTF8.GetString(text).AsSpan().ContainsAny(Separators)) return null;
         var element = due.Element.Kind is FieldType.Any or FieldType.Text ? quoted : Coerce(quoted, due.Element, levels);
         return element.IsEmpty ? null : [(byte)'[', .. element, (byte)']'];
@@ -341,7 +339,7 @@ internal ref partial struct LenientReader
             at = JsonScanner.SkipSpace(json, at);
             var next = JsonScanner.At(json, at);
             if (next == '}') return at + 1;
-            // The items are there, though the record ends before its last bracket.
+            // The record is truncated before its closing brace, but the items have been read.
             if (at == json.Length && (isTruncated || found is not null))
             {
                 edits.Add((at, at, "}"u8.ToArray()));
@@ -385,10 +383,10 @@ internal ref partial struct LenientReader
         return chosen;
     }
 
-    // Python shows texts in single quotes.
+    // Python prints strings in single quotes.
     private readonly bool IsQuote(int at) => JsonScanner.At(json, at) is (byte)'"' or (byte)'\'';
 
-    /// <summary>The place behind the text that begins here, whatever stands between its quotes; or -1.</summary>
+    /// <summary>Returns the position after the string that starts here, even if its content is invalid. Returns -1 if it is not closed.</summary>
     private readonly int TextEnd(int at)
     {
         var quote = json[at];
@@ -402,8 +400,8 @@ internal ref partial struct LenientReader
         return Failed;
     }
 
-    /// <summary>Goes on to what follows the value that begins here, by its brackets alone: the comma, the bracket around it, or the end.</summary>
-    /// <param name="isStrict">The place behind it, if it has brackets.</param>
+    /// <summary>Skips a value by matching brackets only. Returns the position of the next comma, the enclosing bracket or the end of the input.</summary>
+    /// <param name="isStrict">True to return the position directly after the value's own closing bracket, if it has one.</param>
     private int Skip(int at, bool isStrict)
     {
         var end = SkipBrackets(at, isStrict);

@@ -6,10 +6,10 @@ namespace Analytics.Actors.Core.Records.Lenient;
 /// <summary>Helpers for strings that appear where another type is expected: trims padding, and recognizes placeholders for a missing value.</summary>
 internal static class LenientText
 {
-    // What pads a text, and the zero character that ends it for programs in C.
+    // Whitespace and control characters, including the zero byte that terminates C strings.
     private static readonly byte[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(letter => (byte)letter), 0x7F];
 
-    // Blanks of all kinds, and the byte order mark, which is one too.
+    // Unicode spaces and the byte order mark.
     private static readonly byte[][] WideBlanks = [.. "\uFEFF\u00A0\u3000\u200B\u2009\u202F".Select(blank => Encoding.UTF8.GetBytes(blank.ToString()))];
 
     private static readonly byte[][] Placeholders =
@@ -40,7 +40,7 @@ internal static class LenientText
         if (text.IsEmpty || IsNonFinite(text)) return true;
         foreach (var nothing in Placeholders)
             if (Ascii.EqualsIgnoreCase(text, nothing)) return true;
-        // Dashes of any length: "--", "—".
+        // A run of dashes, such as "--" or "—", is also a placeholder.
         foreach (var letter in Encoding.UTF8.GetString(text[..Math.Min(text.Length, 16)]))
             if (letter is not ('-' or '\u2013' or '\u2014')) return false;
         return text.Length <= 16;
@@ -51,7 +51,7 @@ internal static class LenientText
         IsNonFinite(word) || word.SequenceEqual("None"u8) || word.SequenceEqual("undefined"u8) ? JsonText.Null
         : word.SequenceEqual("True"u8) ? "true"u8.ToArray() : word.SequenceEqual("False"u8) ? "false"u8.ToArray() : null;
 
-    /// <summary>The text in UTF-8 where it is JSON in UTF-16, as its first characters tell; else null.</summary>
+    /// <summary>Converts JSON from UTF-16 to UTF-8. Returns null if the first bytes do not indicate UTF-16.</summary>
     public static byte[]? FromUtf16(ReadOnlySpan<byte> json)
     {
         if (json.Length < 4 || json.Length % 2 != 0) return null;

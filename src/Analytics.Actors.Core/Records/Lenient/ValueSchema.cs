@@ -9,17 +9,17 @@ namespace Analytics.Actors.Core.Records.Lenient;
 /// </summary>
 internal sealed class ValueSchema(FieldType kind = FieldType.Any)
 {
-    /// <summary>Nothing is known of it.</summary>
+    /// <summary>The schema of a value without an expected type.</summary>
     public static readonly ValueSchema Any = new();
 
     private readonly List<(byte[] Name, ValueSchema Value)> members = [];
 
     public FieldType Kind { get; private set; } = kind;
 
-    /// <summary>What is due in a list.</summary>
+    /// <summary>The schema of the elements of a list.</summary>
     public ValueSchema Element { get; set; } = Any;
 
-    /// <summary>Of a list that holds the items of a record: its rank in the envelope. What is wrong in one of them costs that one alone.</summary>
+    /// <summary>The rank in the envelope if this list holds the record's items. A defect in an item of such a list rejects only that item.</summary>
     public int? Rank { get; init; }
 
     /// <summary>The schema of the list that may replace this single object, or null if no list is allowed.</summary>
@@ -28,7 +28,7 @@ internal sealed class ValueSchema(FieldType kind = FieldType.Any)
     /// <summary>The fields of an object that the pipeline reads.</summary>
     public IReadOnlyList<(byte[] Name, ValueSchema Value)> Fields => members;
 
-    /// <summary>Says what is due at the end of a path; in front of it objects are.</summary>
+    /// <summary>Declares the type at the end of a dotted path. The intermediate nodes become objects.</summary>
     public ValueSchema Add(string? path, FieldType kind, FieldType element = FieldType.Any)
     {
         if (path is null) return this;

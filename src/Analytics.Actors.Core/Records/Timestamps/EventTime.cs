@@ -15,7 +15,7 @@ namespace Analytics.Actors.Core.Records.Timestamps;
 /// </summary>
 internal static class EventTime
 {
-    /// <summary>What a time may look like, for messages.</summary>
+    /// <summary>A description of the accepted formats for messages.</summary>
     public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
 
     private const int TextMax = 64;
@@ -25,13 +25,13 @@ internal static class EventTime
     // By this time, 1970 had begun in every time zone. An earlier time comes from a clock that was never set.
     private const long ValidFromMs = DayMs;
 
-    // Of a date and a time of day with their quotes.
+    // The length of "yyyy-MM-dd HH:mm:ss", including the quotes.
     private const int PlainLength = 21;
 
     /// <summary>Reads a JSON value as a time.</summary>
-    /// <param name="json">The value as written: text with its quotes, a number, or a list.</param>
-    /// <param name="clock">Of times that do not say how far they are from UTC.</param>
-    /// <param name="timeMs">Milliseconds since 1970 UTC.</param>
+    /// <param name="json">The raw value: a quoted string, a number or a list.</param>
+    /// <param name="clock">The time zone of times that have no UTC offset.</param>
+    /// <param name="timeMs">The time in Unix milliseconds.</param>
     public static bool TryRead(ReadOnlySpan<byte> json, LocalClock clock, out long timeMs)
     {
         var isTime = TryRead(json, out var time);
@@ -39,7 +39,7 @@ internal static class EventTime
         return isTime;
     }
 
-    /// <summary>Reads a JSON value as a time, as it is written; false also where it says that there is none.</summary>
+    /// <summary>Reads a JSON value as a time without applying a time zone. Also returns false for a placeholder that means no time.</summary>
     public static bool TryRead(ReadOnlySpan<byte> json, out ParsedTime time)
     {
         if (TryReadAny(json, out time) && time.Ms >= ValidFromMs) return true;
@@ -47,13 +47,13 @@ internal static class EventTime
         return false;
     }
 
-    /// <summary>The same of a value in a list whose dates tell what <c>04/11/2025</c> means: see <see cref="IsDayFirst"/>.</summary>
+    /// <summary>Reads a time from a list whose other dates resolve ambiguous forms such as <c>04/11/2025</c>. See <see cref="IsDayFirst"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> json, bool? isDayFirst, out ParsedTime time) =>
         TryRead(json, out time) || (isDayFirst is not null && !json.IsEmpty && json[0] == '"' && TryReadText(json, isDayFirst, out time));
 
     /// <summary>
-    /// Of the dates of a list that <see cref="TryRead(ReadOnlySpan{byte}, out ParsedTime)"/> does not read: whether the day is in front of the month, as
-    /// those tell whose day is above 12. Null where none does, or they contradict each other.
+    /// Determines whether the day precedes the month in the dates that <see cref="TryRead(ReadOnlySpan{byte}, out ParsedTime)"/> cannot read. Dates with a
+    /// day above 12 decide. Returns null if there is no such date, or if the dates contradict each other.
     /// </summary>
     public static bool? IsDayFirst(IEnumerable<byte[]> values)
     {
@@ -70,8 +70,8 @@ internal static class EventTime
     }
 
     /// <summary>
-    /// Whether a value stands where a time should and says that there is none: null, an empty text, 0 or less, MySQL's zero date, or the time with which a
-    /// program's clock or calendar begins (the years 1, 1900 and 1970).
+    /// Returns true if the value is a placeholder for a missing time: null, an empty string, 0 or less, MySQL's zero date, or the start of a clock or
+    /// calendar (the years 1, 1900 and 1970).
     /// </summary>
     public static bool IsNone(ReadOnlySpan<byte> json)
     {
@@ -97,18 +97,18 @@ internal static class EventTime
         };
     }
 
-    /// <summary>Writes a clock's time as <c>yyyy-MM-dd HH:mm:ss</c>, 19 bytes.</summary>
+    /// <summary>Writes a local time as <c>yyyy-MM-dd HH:mm:ss</c>, which takes 19 bytes.</summary>
     internal static void FormatLocal(long localMs, bool withT, Span<byte> destination)
     {
         var day = -1L;
         FormatLocal(localMs, withT, destination, ref day);
     }
 
-    /// <summary>The same over the text of another time, whose date is left where it is of the same day.</summary>
-    /// <param name="day">That of the text; -1 for none.</param>
+    /// <summary>Overwrites a previously formatted time, and keeps its date if the day is the same.</summary>
+    /// <param name="day">The day that the destination already contains, or -1 if there is none.</param>
     internal static void FormatLocal(long localMs, bool withT, Span<byte> destination, ref long day)
     {
-        // Only the front of an absurdly long window can leave the calendar.
+        // Only the start of an extremely long window can fall outside the range of DateTime.
         var (days, ms) = Math.DivRem(Math.Clamp(localMs, CalendarFromMs, CalendarToMs) - CalendarFromMs, DayMs);
         if (days != day)
         {
@@ -168,7 +168,7 @@ internal static class EventTime
         return hour < 24 && minute < 60 && second < 60;
     }
 
-    /// <summary>The midnight of a day of the calendar, ms since 1970-01-01 00:00.</summary>
+    /// <summary>Converts a calendar date to its midnight, in milliseconds since 1970-01-01 00:00.</summary>
     internal static bool TryReadDay(int year, int month, int day, out long dayMs)
     {
         dayMs = 0;
@@ -183,7 +183,7 @@ internal static class EventTime
         destination[0] = (byte)('0' + value / 10);
     }
 
-    /// <summary>Reads yyyy-MM-dd HH:mm:ss in quotes, with a blank or a T; what is written in any other way is not read.</summary>
+    /// <summary>Reads exactly the quoted format yyyy-MM-dd HH:mm:ss, with a space or a T as the separator.</summary>
     private static bool TryReadPlain(ReadOnlySpan<byte> json, out ParsedTime time)
     {
         time = default;
@@ -212,14 +212,14 @@ internal static class EventTime
         return decimal.TryParse(json, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && TryReadNumber(number, out time);
     }
 
-    /// <summary>The same of a number in a text, without sign and exponent.</summary>
+    /// <summary>Reads a time from a number in a string. The number must have no sign or exponent.</summary>
     internal static bool TryReadNumber(ReadOnlySpan<char> text, out ParsedTime time)
     {
         time = default;
         return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && TryReadNumber(number, out time);
     }
 
-    // Python and JavaScript write seconds with a fraction, spreadsheets numbers with an exponent.
+    // Python and JavaScript write fractional seconds, and spreadsheets write numbers with an exponent.
     private static bool TryReadNumber(decimal number, out ParsedTime time)
     {
         time = default;
@@ -247,7 +247,7 @@ internal static class EventTime
         }
     }
 
-    // [2025,11,4,10,30] or with seconds and nanoseconds: a LocalDateTime of Java's, as Jackson writes it unless it is told otherwise.
+    // Jackson writes a Java LocalDateTime as [2025,11,4,10,30] by default, optionally with seconds and nanoseconds.
     private static bool TryReadList(ReadOnlySpan<byte> json, out ParsedTime time)
     {
         time = default;

@@ -9,16 +9,16 @@ namespace Analytics.Actors.Core.Records.Timestamps;
 /// </summary>
 internal static class RecordTimestamp
 {
-    /// <summary>The end of the year 9999, ms since 1970 UTC: a larger number is not in milliseconds.</summary>
+    /// <summary>The end of the year 9999 in Unix milliseconds. A larger number has another unit.</summary>
     public const long MaxMs = 253_402_300_799_999;
 
-    /// <summary>The record has no time.</summary>
+    /// <summary>The value for a record without a timestamp.</summary>
     public const long None = -1;
 
-    /// <summary>The reason code of a part that would open a span of event time, but has no time.</summary>
+    /// <summary>The rejection code of a station event that would open an event-time window but has no time.</summary>
     public const string NoneCode = "no-time";
 
-    /// <summary>The reason code of a part that would open a span of event time too far ahead of the clock.</summary>
+    /// <summary>The rejection code of a station event that would open an event-time window too far in the future.</summary>
     public const string AheadCode = "timestamp-ahead";
 
     private const long SecondsFrom = 1_000_000_000, SecondsBelow = 10_000_000_000;
@@ -27,13 +27,13 @@ internal static class RecordTimestamp
     public static bool IsMilliseconds(long timestamp) => timestamp is >= SecondsBelow and <= MaxMs or >= 0 and < SecondsFrom;
 
     /// <summary>
-    /// Milliseconds since 1970 UTC, by the number alone: of seconds, microseconds and nanoseconds too; <see cref="None"/> where it is no time in any
-    /// unit.
+    /// Converts a timestamp in seconds, milliseconds, microseconds or nanoseconds to Unix milliseconds. The magnitude determines the unit. Returns
+    /// <see cref="None"/> if the number is not a time in any unit.
     /// </summary>
     public static long Read(long timestamp) => timestamp switch
     {
         < 0 => None,
-        // As milliseconds these are days of early 1970.
+        // As milliseconds, these values would be in early 1970, so they are treated as seconds.
         >= SecondsFrom and < SecondsBelow => timestamp * 1_000,
         <= MaxMs => timestamp,
         <= MaxMs * 1_000 => timestamp / 1_000,
@@ -49,11 +49,11 @@ internal static class RecordTimestamp
         _ => Math.Min(timeMs, long.MaxValue / 1_000_000) * 1_000_000,
     };
 
-    /// <summary>Why nobody can say into which span of event time a part falls.</summary>
+    /// <summary>The rejection for a station event that cannot be assigned to an event-time window.</summary>
     public static readonly Rejection NoTime =
         new(NoneCode, "The record has neither a valid Kafka timestamp nor an event time, so it cannot be assigned to an event-time window.");
 
-    /// <summary>Why a part is refused by a shard whose clock shows <paramref name="clockMs"/>.</summary>
+    /// <summary>Creates the rejection for a station event whose timestamp is too far ahead of the shard's clock, <paramref name="clockMs"/>.</summary>
     public static Rejection Ahead(long timestampMs, long clockMs) =>
         new(AheadCode,
             $"The record has the Kafka timestamp {Format(timestampMs)} but arrived at {Format(clockMs)}. "

@@ -30,8 +30,8 @@ internal ref struct TimeText
 
     private readonly bool IsAtEnd => at == text.Length;
 
-    /// <param name="text">Changed: full-width digits and signs and all kinds of blanks become ordinary ones.</param>
-    /// <param name="isDayFirst">Of <c>04/11/2025</c>, if it is known.</param>
+    /// <param name="text">Modified in place: full-width characters and all kinds of whitespace are converted to ASCII.</param>
+    /// <param name="isDayFirst">Whether the day comes first in a date such as <c>04/11/2025</c>. Null if unknown.</param>
     public static bool TryRead(Span<char> text, bool? isDayFirst, out ParsedTime time)
     {
         foreach (ref var letter in text)
@@ -50,13 +50,13 @@ internal ref struct TimeText
     {
         time = default;
         if (!TryReadDate(out var year, out var month, out var day)) return false;
-        // A date alone is its midnight.
+        // A date without a time means midnight.
         var (timeOfDayMs, offsetMs, withT) = (0L, (long?)null, false);
         if (!IsAtEnd)
         {
             withT = Next == 'T';
             if (!SkipToTimeOfDay() || !TryReadTimeOfDay(out timeOfDayMs) || !TryReadZone(out offsetMs)) return false;
-            // As Java writes a date: Tue Nov 04 10:30:00 UTC 2025.
+            // Java puts the year last: Tue Nov 04 10:30:00 UTC 2025.
             if (year == 0 && !(TakeBlanks() && TryReadNumber(4, 4, out year))) return false;
         }
 
@@ -91,7 +91,7 @@ internal ref struct TimeText
         return separator != '年' || Take('日') || Take('号');
     }
 
-    // Nov 4, 2025, or with the day of the week in front, and the day before the month; without a year it stands at the end.
+    // Reads "Nov 4, 2025". After a weekday, the day may precede the month. If the year is missing here, it follows the time.
     private bool TryReadNamedMonth(out int year, out int month, out int day)
     {
         (year, day) = (0, 0);
@@ -143,7 +143,7 @@ internal ref struct TimeText
         }
         else if (char.IsAsciiDigit(Next))
         {
-            // ISO 8601 without signs: T103000.
+            // ISO 8601 basic format: T103000.
             if (!TryReadNumber(2, 2, out minute) || (char.IsAsciiDigit(Next) && !(TryReadNumber(2, 2, out second) && TryReadFraction(out ms)))) return false;
         }
         else
@@ -153,7 +153,7 @@ internal ref struct TimeText
 
         if (!TryReadHalfOfDay(ref hour)) return false;
         timeMs = ((hour * 60 + minute) * 60 + second) * 1000L + ms;
-        // The midnight at a day's end, as timetables have it.
+        // 24:00:00 is valid and means the end of the day.
         return minute < 60 && second < 60 && (hour < 24 || timeMs == 24 * 3_600_000);
     }
 
@@ -183,7 +183,7 @@ internal ref struct TimeText
         return at > start;
     }
 
-    /// <summary>How far the clock is from UTC; null where nothing is said.</summary>
+    /// <summary>Reads the UTC offset. The offset is null if the text has none.</summary>
     private bool TryReadZone(out long? offsetMs)
     {
         offsetMs = null;

@@ -10,10 +10,10 @@ namespace Analytics.Actors.Core.Windows.Grids;
 internal static class Fill
 {
     /// <summary>
-    /// Fills the holes of a sequence of JSON values in place; a hole is an empty memory or null, and becomes null where
-    /// nothing fills it. Only numbers are interpolated: any other value in the sequence makes linear act as forward.
+    /// Fills the missing values of a JSON sequence in place. An empty memory or a JSON null is missing, and becomes null if it cannot be filled. Only
+    /// numbers are interpolated. If the sequence has any other value, linear fill acts as forward fill.
     /// </summary>
-    /// <param name="times">The values' times in ascending order, or empty: then they are equally far apart.</param>
+    /// <param name="times">The times of the values in ascending order, or empty if the values are evenly spaced.</param>
     public static void Values(Span<ReadOnlyMemory<byte>> values, ReadOnlySpan<long> times, FillStrategy strategy)
     {
         var sequence = new JsonValues(values);
@@ -23,8 +23,7 @@ internal static class Fill
     }
 
     /// <summary>
-    /// The newest <paramref name="length"/> of the values; a shorter sequence is padded in front, and the padding filled
-    /// like any other hole.
+    /// Returns the newest <paramref name="length"/> values. A shorter sequence is padded at the front, and the padding is filled like other missing values.
     /// </summary>
     public static ReadOnlyMemory<byte>[] Pad(ReadOnlySpan<ReadOnlyMemory<byte>> values, ReadOnlySpan<long> times, int length, FillStrategy strategy)
     {
@@ -34,7 +33,7 @@ internal static class Fill
         var paddedTimes = Array.Empty<long>();
         if (times.Length == values.Length && kept > 0)
         {
-            // The padding lies before all values, where their ends are held: which times it gets does not matter.
+            // The padding precedes all values and is never interpolated, so its times do not matter.
             paddedTimes = new long[padded.Length];
             Array.Fill(paddedTimes, long.MinValue);
             times[(times.Length - kept)..].CopyTo(paddedTimes.AsSpan(padded.Length - kept));
@@ -44,9 +43,7 @@ internal static class Fill
         return padded;
     }
 
-    /// <summary>
-    /// Fills every column of a table of numbers (row after row, rows equally far apart) in place; a hole is NaN.
-    /// </summary>
+    /// <summary>Fills every column of a row-major table of numbers in place. The rows are evenly spaced, and NaN marks a missing value.</summary>
     internal static void Columns(double[] values, Dictionary<int, byte[]>? exact, int columns, FillStrategy strategy)
     {
         for (var column = 0; column < columns; column++)
@@ -87,7 +84,7 @@ internal static class Fill
         else if (hasAfter) sequence.Copy(after, hole);
     }
 
-    /// <summary>How far the hole lies on the way from the value before it to the one after it, by time where that is told.</summary>
+    /// <summary>Returns the relative position of a missing value between its known neighbors, by time if times are given and otherwise by index.</summary>
     private static double Weight(ReadOnlySpan<long> times, int before, int hole, int after)
     {
         if (!times.IsEmpty && times[before] < times[hole] && times[hole] < times[after])
@@ -99,7 +96,7 @@ internal static class Fill
     {
         var value = before * (1 - weight) + after * weight;
         if (!double.IsFinite(value)) return before;
-        // Rounding must not leave the interval, so that equal neighbours give the same value again.
+        // Clamp rounding errors, so that equal neighbors yield exactly their value.
         return Math.Clamp(value, Math.Min(before, after), Math.Max(before, after));
     }
 
@@ -107,7 +104,7 @@ internal static class Fill
     {
         int Count { get; }
 
-        /// <summary>All known values are numbers.</summary>
+        /// <summary>True if all known values are numbers.</summary>
         bool IsNumeric { get; }
         bool IsKnown(int index);
         void SetZero(int index);
@@ -131,7 +128,7 @@ internal static class Fill
         public void Interpolate(int before, int after, double weight, int to)
         {
             var value = Between(values[At(before)], values[At(after)], weight);
-            // Beyond the range of doubles only the text of a neighbour can be had.
+            // Outside the range of doubles, only the exact text of a neighbor can be copied.
             if (double.IsFinite(value)) values[At(to)] = value;
             else Copy(before, to);
         }

@@ -14,7 +14,7 @@ internal static class GridAdvice
 {
     private const int ItemsMax = 32;
 
-    /// <summary>The setting that tells the keys of these rows apart by a member beside them, or that nothing does.</summary>
+    /// <summary>Suggests a <c>keys</c> setting that distinguishes the keys of these rows by another field, or reports that no field does.</summary>
     public static string Advise(WindowPlan plan, ReadOnlySpan<ReadOnlyMemory<byte>> items)
     {
         var keys = plan.Topic.Grid!.Keys!;
@@ -30,7 +30,7 @@ internal static class GridAdvice
             : part.Contains("hour", StringComparison.OrdinalIgnoreCase) ? $"The field {part} is part of the time. Send the full timestamp in one field"
             : $"Set \"keys\": [\"{part}\", \"{keys}\"] to distinguish the keys";
 
-        // No number of a measurement: what names a cabinet comes again.
+        // A cabinet id repeats across keys, which rules out measurements.
         bool TellsApart(string path)
         {
             var (seen, parts) = (new HashSet<(string, string, string)>(), new List<string>());
@@ -48,15 +48,15 @@ internal static class GridAdvice
         }
     }
 
-    /// <summary>The member of a row that looks like its own time; null: none does.</summary>
-    /// <param name="other">Another row, which is of another time; empty: none is there.</param>
+    /// <summary>Returns the field of a row that looks like the row's timestamp, or null if there is none.</summary>
+    /// <param name="other">Another row with a different time, or empty if there is none.</param>
     public static string? FindTime(WindowPlan plan, ReadOnlySpan<byte> item, ReadOnlySpan<byte> other = default)
     {
         var members = new ItemFields(item);
         while (members.MoveNext())
         {
             var name = JsonText.Display(members.Name[1..^1]);
-            // Numbers as clocks count, in seconds or milliseconds: others may be anything.
+            // Only numbers with the length of Unix seconds or milliseconds are candidates. Other numbers could mean anything.
             if (!members.Value.StartsWith("\""u8) && members.Value.Length is not (10 or 13)) continue;
             if (plan.Topic.StationPaths.Contains(name) || !EventTime.TryRead(members.Value, out _)) continue;
             if (other.IsEmpty || Differs(members, other)) return name;
@@ -73,7 +73,7 @@ internal static class GridAdvice
         }
     }
 
-    // What is no text of Unicode cannot be asked for as one.
+    // JsonElement cannot return strings that are not valid Unicode.
     private static JsonElement? Parse(ReadOnlyMemory<byte> item)
     {
         if (!Utf8.IsValid(item.Span) || JsonText.HasLoneSurrogate(item.Span)) return null;

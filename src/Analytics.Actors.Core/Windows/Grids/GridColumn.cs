@@ -34,7 +34,7 @@ internal sealed class GridColumn
 
     public int Width { get; }
 
-    /// <summary>Texts of the values that a double does not hold exactly, by index.</summary>
+    /// <summary>The original texts of the values that a double cannot represent exactly, by index.</summary>
     public Dictionary<int, byte[]>? Exact { get; }
 
     public int Length => integers?.Length ?? doubles!.Length;
@@ -43,8 +43,8 @@ internal sealed class GridColumn
 
     public double this[int index] => doubles is not null ? doubles[index] : Decode(integers![index], GridNumber.PowerOf(decimals));
 
-    /// <summary>A column of doubles, held as integers where that can be. The array is the column's from now on.</summary>
-    /// <param name="exact">Texts that have all been replaced by other numbers are none.</param>
+    /// <summary>Creates a column from doubles, and stores them as integers if possible. The column takes ownership of the array.</summary>
+    /// <param name="exact">The exact texts by index. An empty dictionary is treated as null.</param>
     public static GridColumn Of(double[] values, int width, Dictionary<int, byte[]>? exact)
     {
         if (exact is { Count: > 0 }) return new GridColumn(null, 0, values, width, exact);
@@ -52,7 +52,7 @@ internal sealed class GridColumn
             : new GridColumn(null, 0, values, width, null);
     }
 
-    /// <summary>The same of numbers as they were read; they are copied.</summary>
+    /// <summary>Creates a column from a copy of parsed numbers.</summary>
     public static GridColumn Of(ReadOnlySpan<GridNumber> numbers, int width, Dictionary<int, byte[]>? exact)
     {
         if (exact is not { Count: > 0 } && TryScale(numbers) is (var integers, var decimals)) return new GridColumn(integers, decimals, null, width, null);
@@ -63,12 +63,11 @@ internal sealed class GridColumn
 
     public bool IsMissing(int index) => integers is not null ? integers[index] == Missing : double.IsNaN(doubles![index]);
 
-    /// <summary>
-    /// A column whose rows are those of two others; null where they must be put together number by number.
-    /// </summary>
-    /// <param name="held">Null: all are holes.</param>
-    /// <param name="part">Likewise.</param>
-    /// <param name="from">For each row, that of <paramref name="held"/>, the complement of that of <paramref name="part"/>, or <see cref="NoRow"/>.</param>
+    /// <summary>Combines the rows of two columns into a new column. Returns null if the numbers must be merged one by one.</summary>
+    /// <param name="held">The existing column. Null means that all of its values are missing.</param>
+    /// <param name="part">The incoming column. Null means that all of its values are missing.</param>
+    /// <param name="from">For each row: a row index in <paramref name="held"/>, the bitwise complement of a row index in <paramref name="part"/>, or
+    /// <see cref="NoRow"/>.</param>
     public static GridColumn? Spliced(GridColumn? held, GridColumn? part, ReadOnlySpan<int> from, int width)
     {
         if (held?.Exact is not null || part?.Exact is not null) return null;
@@ -87,7 +86,7 @@ internal sealed class GridColumn
         var integers = GC.AllocateUninitializedArray<int>(from.Length * width);
         for (int row = 0, next; row < from.Length; row = next)
         {
-            // Rows that follow each other are copied together.
+            // Consecutive rows are copied together.
             var isPart = from[row] < 0;
             for (next = row + 1; next < from.Length && from[row] != NoRow && from[next] == from[next - 1] + (isPart ? -1 : 1); next++) { }
             var to = integers.AsSpan(row * width, (next - row) * width);
@@ -99,12 +98,12 @@ internal sealed class GridColumn
         return new GridColumn(integers, decimals, null, width, null);
     }
 
-    /// <summary>A number as it is held.</summary>
+    /// <summary>Returns a number in its stored representation.</summary>
     public GridNumber Number(int index) =>
         doubles is not null ? new GridNumber(doubles[index]) : integers![index] == Missing ? new GridNumber(double.NaN)
         : new GridNumber(integers[index], decimals);
 
-    /// <summary>The largest number of some rows; 0 where there is none above.</summary>
+    /// <summary>Returns the largest number in a range of rows, or 0 if none is positive.</summary>
     public double Largest(int row, int rows)
     {
         var largest = 0.0;
@@ -120,7 +119,7 @@ internal sealed class GridColumn
         return most / GridNumber.PowerOf(decimals);
     }
 
-    /// <summary>There is a number in a row.</summary>
+    /// <summary>Returns true if the row has at least one number.</summary>
     public bool HasNumber(int row)
     {
         for (var index = row * Width; index < (row + 1) * Width; index++)
@@ -128,10 +127,10 @@ internal sealed class GridColumn
         return false;
     }
 
-    /// <summary>There is no number in it.</summary>
+    /// <summary>True if all values are missing.</summary>
     public bool IsEmpty => integers is not null ? integers.AsSpan().IndexOfAnyExcept(Missing) < 0 : Array.TrueForAll(doubles!, double.IsNaN);
 
-    /// <summary>The strategy has a hole to fill.</summary>
+    /// <summary>Returns true if the strategy would fill at least one missing value.</summary>
     public bool IsFilledBy(FillStrategy strategy) => strategy != FillStrategy.Missing && HasMissing();
 
     public bool HasMissing()
@@ -180,7 +179,7 @@ internal sealed class GridColumn
         var from = integers.AsSpan(start, values.Length);
         var power = GridNumber.PowerOf(decimals);
         var done = 0;
-        // Several at once, and holes as numbers: these are put right where there are any.
+        // The vector loop converts missing values like numbers. The last loop replaces them with NaN.
         for (; done <= from.Length - Vector256<int>.Count; done += Vector256<int>.Count)
         {
             var (low, high) = Vector256.Widen(Vector256.Create(from.Slice(done, Vector256<int>.Count)));
@@ -193,7 +192,7 @@ internal sealed class GridColumn
             if (from[hole] == Missing) values[hole] = double.NaN;
     }
 
-    /// <summary>The column's doubles without holes, as far as the strategy fills them; those that it holds itself are not copied for nothing.</summary>
+    /// <summary>Returns the column as doubles, with missing values filled by the strategy. Stored doubles are not copied if nothing is filled.</summary>
     public FilledColumn Filled(FillStrategy strategy)
     {
         var fills = IsFilledBy(strategy);
@@ -206,17 +205,17 @@ internal sealed class GridColumn
         return new FilledColumn(values, exact);
     }
 
-    /// <summary>Held as integers.</summary>
+    /// <summary>True if the numbers are stored as scaled integers.</summary>
     public bool IsDecimal => integers is not null;
 
     /// <summary>
-    /// Writes a column of decimals as a JSON list, as <see cref="JsonText.FormatNumber"/> writes their doubles, but without making
-    /// these; rows of a keyed series are lists of their own.
+    /// Writes a column of decimals as a JSON list, in the format of <see cref="JsonText.FormatNumber"/> but without converting them to doubles. Each row of
+    /// a keyed series is a nested list.
     /// </summary>
-    /// <param name="filled">What stands in the place of holes; null: they stay null.</param>
+    /// <param name="filled">The replacements for missing values, or null to write them as null.</param>
     public void WriteDecimals(int rows, bool keyed, FilledColumn? filled, IBufferWriter<byte> destination)
     {
-        // So many numbers at once, and brackets and a comma around them.
+        // The buffer holds one block of numbers, plus brackets and a comma.
         const int Numbers = DecimalText.NumbersMax, Room = Numbers * DecimalText.BytesPerNumber + 8;
         var text = new DecimalText(decimals);
         var (lists, width) = keyed ? (rows, Width) : (1, rows);
@@ -233,7 +232,7 @@ internal sealed class GridColumn
                 at += text.Write(integers.AsSpan(from, count), Missing, filled is null ? default : filled.Values.AsSpan(from, count), json[at..]);
             }
 
-            // The comma behind the last number makes room for a bracket.
+            // The closing bracket overwrites the comma after the last number.
             if (width > 0) at--;
             if (!keyed) break;
             json[at++] = (byte)']';
@@ -254,7 +253,7 @@ internal sealed class GridColumn
 
     private static double Decode(int integer, double power) => integer == Missing ? double.NaN : integer / power;
 
-    // Its integers with so many decimals; null where they do not fit, and empty where there is no column.
+    // Returns the column's integers scaled to this many decimals, null on overflow, or an empty array if the column is null.
     private static int[]? Scaled(GridColumn? column, int decimals)
     {
         if (column is null || column.decimals == decimals) return column?.integers ?? [];

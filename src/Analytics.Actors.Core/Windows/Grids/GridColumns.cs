@@ -10,76 +10,74 @@ namespace Analytics.Actors.Core.Windows.Grids;
 /// </summary>
 internal sealed record GridColumns
 {
-    /// <summary>In <see cref="RowTimes"/>: the period has no row.</summary>
+    /// <summary>The value in <see cref="RowTimes"/> for a period without a row.</summary>
     public const long NoRow = long.MinValue;
 
-    /// <summary>Where its periods and rows stand.</summary>
+    /// <summary>The time axis of the periods and rows.</summary>
     public required PeriodAxis Axis { get; init; }
 
-    /// <summary>The newest period's place there.</summary>
+    /// <summary>The position of the newest period on the axis.</summary>
     public required long EndLocalMs { get; init; }
     public long PeriodMs => Axis.PeriodMs;
     public required bool AlignNewest { get; init; }
     public required bool WithT { get; init; }
 
-    /// <summary>JSON texts in order of first appearance.</summary>
+    /// <summary>The keys as JSON text, in order of first appearance.</summary>
     public required byte[][] Keys { get; init; }
 
-    /// <summary>
-    /// The own time of each period's row on the same axis, or <see cref="NoRow"/>; null where every period has a row of just
-    /// its own time.
-    /// </summary>
+    /// <summary>The axis time of each period's row, or <see cref="NoRow"/>. Null if every period has a row with exactly the period's time.</summary>
     public required long[]? RowTimes { get; init; }
 
     /// <summary>The timestamp of the records that provided the rows, in Unix milliseconds. Applies only if <see cref="Ranks"/> is null.</summary>
     public long RecordMs { get; init; }
 
     /// <summary>
-    /// The rank of each period, or of each period's keys one after the other and its own series; null where <see cref="RecordMs"/> tells all.
+    /// The rank of each period, or for each period the rank of every key followed by the rank of the station-level series. Null if <see cref="RecordMs"/>
+    /// determines all ranks.
     /// </summary>
     public long[]? Ranks { get; init; }
 
-    /// <summary>Whether its rows were named by the ends of their periods; they stand at the beginnings all the same.</summary>
+    /// <summary>Whether the rows are labelled by the ends of their periods. The grid places them at the period starts either way.</summary>
     public PeriodEnds Ends { get; init; }
 
-    /// <summary>Some row may belong to the period behind the one that contains it: see <see cref="GridPlacement"/>.</summary>
+    /// <summary>True if a row may belong to the period after the one that contains its time. See <see cref="GridPlacement"/>.</summary>
     public bool HasEarly { get; init; }
 
-    /// <summary>In the order of the configuration.</summary>
+    /// <summary>The per-key series, in configuration order.</summary>
     public required GridColumn[] Keyed { get; init; }
 
-    /// <summary>In the order of the configuration; null where no row carries the series.</summary>
+    /// <summary>The station-level series, in configuration order. An entry is null if no row has the series.</summary>
     public required GridColumn?[] Single { get; init; }
 
-    /// <summary>Periods, with or without a row.</summary>
+    /// <summary>The number of periods, with or without a row.</summary>
     public required int Count { get; init; }
 
-    /// <summary>The own time of a period's row, or <see cref="NoRow"/>.</summary>
+    /// <summary>Returns the time of a period's row, or <see cref="NoRow"/>.</summary>
     public long RowTimeMs(int row) => RowTimes is null ? PeriodLocalMs(row) : RowTimes[row];
 
     public bool HasRow(int row) => RowTimes is null || RowTimes[row] != NoRow;
 
-    /// <summary>Periods that have a row.</summary>
+    /// <summary>The number of periods that have a row.</summary>
     public int RowCount => RowTimes is null ? Count : Count - RowTimes.AsSpan().Count(NoRow);
 
-    /// <summary>The own time of the row of the earliest time.</summary>
+    /// <summary>The time of the oldest row.</summary>
     public required long OldestRowMs { get; init; }
 
-    /// <summary>The newest row's own time.</summary>
+    /// <summary>The time of the newest row.</summary>
     public long NewestRowMs => RowTimes?.Max() ?? EndLocalMs;
 
     public long PeriodLocalMs(int row) => EndLocalMs - (Count - 1 - row) * PeriodMs;
 
-    /// <summary>What decides between two statements about a cell: see <see cref="GridRank"/>.</summary>
-    /// <param name="slot">A key, or the number of keys for the series of the station.</param>
+    /// <summary>Returns the rank that decides between two values for the same cell. See <see cref="GridRank"/>.</summary>
+    /// <param name="slot">The index of a key, or the key count for the station-level series.</param>
     public long RankOf(int row, int slot) => Ranks is null ? GridRank.Of(RowTimeMs(row), RecordMs, PeriodLocalMs(row))
         : Ranks.Length == Count ? Ranks[row]
         : Ranks[row * (Keys.Length + 1) + slot];
 
     /// <summary>
-    /// Places rows on the grid; null where there are none. Of several rows of a period the newest counts, and others say what it does not.
+    /// Places rows on a grid, or returns null if there are none. If a period has several rows, the newest wins and the others supply its missing values.
     /// </summary>
-    /// <param name="isWhole">The grid has all periods of its window, else only those from the oldest row to the newest.</param>
+    /// <param name="isWhole">True to include all periods of the window. False to include only those from the oldest to the newest row.</param>
     public static GridColumns? Place(TopicConfiguration topic, GridRows rows, PeriodAxis axis, bool isWhole = true)
     {
         if (rows.Rows.IsEmpty) return null;
@@ -107,8 +105,8 @@ internal sealed record GridColumns
     }
 
     /// <summary>
-    /// Adds the rows of this grid that <paramref name="keep"/> accepts (by their own time), to be placed anew on an axis. A key that has
-    /// no number in any kept row is gone.
+    /// Copies the rows whose time <paramref name="keep"/> accepts, so that they can be placed again on an axis. A key without a number in any kept row is
+    /// dropped.
     /// </summary>
     public void CopyRows(GridRows rows, PeriodAxis axis, Func<long, bool>? keep = null)
     {
@@ -116,7 +114,7 @@ internal sealed record GridColumns
         for (var key = 0; key < ids.Length; key++)
             ids[key] = rows.Keys.IdOf(Keys[key], ItemValidator.Kind(Keys[key]));
         rows.BeginExisting(ids);
-        // What several records said of one period goes as several rows.
+        // A period with values from several records is copied as several rows.
         var isSplit = Ranks is not null && Ranks.Length > Count;
         var present = new List<int>(ids.Length);
         for (var row = 0; row < Count; row++)
@@ -156,7 +154,7 @@ internal sealed record GridColumns
         }
     }
 
-    /// <summary>The grid without its rows of some time, to be merged with others; null where one of them was said later than these.</summary>
+    /// <summary>Returns the grid without the rows in a time range, for a merge. Returns null if one of those rows comes from a later record.</summary>
     public GridColumns? Without(long fromMs, long untilMs, long saidMs)
     {
         long[]? times = null;
@@ -213,7 +211,7 @@ internal sealed record GridColumns
             var (first, last) = (0, Count - 1);
             while (first < Count && column.IsMissing(first)) first++;
             while (last > first && column.IsMissing(last)) last--;
-            // One hour without it is a hole; several at the end are its end.
+            // A single missing period at the end is only a gap. Several mean that the series has ended.
             var (before, behind) = (0, 0);
             for (var row = 0; row < first; row++) before += HasPower(row) ? 1 : 0;
             for (var row = last + 1; row < Count; row++) behind += HasPower(row) ? 1 : 0;
@@ -264,7 +262,7 @@ internal sealed record GridColumns
         long TimeOf(int row) => newest[row] < 0 ? NoRow : all.Rows[newest[row]].LocalMs;
     }
 
-    // Keys that a window has already keep their order, new ones follow by first appearance in time.
+    // Existing keys keep their order. New keys follow in the order of their first appearance in time.
     private static int[] ColumnsOfKeys(GridRows rows, in GridPlacement places, out byte[][] keys)
     {
         const int Unnamed = -1, Named = -2;
@@ -289,7 +287,7 @@ internal sealed record GridColumns
 
         void Name(int[] keysOfRow)
         {
-            // Rows of one record share the list.
+            // The rows of one record share the same key array.
             if (ReferenceEquals(keysOfRow, last)) return;
             foreach (var key in last = keysOfRow)
             {
@@ -314,7 +312,7 @@ internal sealed record GridColumns
         if (places.Others is not null)
             foreach (var (row, place) in places.Others)
                 PutRow(rows, rows.Rows[row], series, columnOfKey, values.Slice(place * width, width), place * width, ref exact);
-        // Most rows name the same keys in the same order, and are copied.
+        // Most rows have the same keys in the same order, so they are copied as a block.
         int[]? usual = null;
         var all = rows.Rows;
         var numbers = rows.Numbers;
@@ -364,13 +362,13 @@ internal sealed record GridColumns
         int IndexOf(in GridRows.Row row) => row.Start + keyedCount * row.Keys.Length + series;
     }
 
-    /// <param name="first">Index of the first value, for <paramref name="exact"/>.</param>
+    /// <param name="first">The column index of the first value, used as the base of the keys in <paramref name="exact"/>.</param>
     private static void Put(GridRows rows, int from, Span<GridNumber> values, int to, int first, ref Dictionary<int, byte[]>? exact)
     {
         ref readonly var number = ref rows.Numbers[from];
         if (number.IsMissing) return;
         values[to] = number;
-        // A key that a row names twice has the value named last.
+        // If a row has a key twice, the last value wins.
         exact?.Remove(first + to);
         if (rows.Exact is not null && rows.Exact.TryGetValue(from, out var text)) (exact ??= [])[first + to] = text;
     }

@@ -29,7 +29,7 @@ internal sealed class GridFragment : InputFragment
         keysAt = topic.Grid!.Keys is null ? -1 : 1;
     }
 
-    /// <summary>The names of a grid's members: series that no row carries are absent.</summary>
+    /// <summary>Returns the field names of a grid. A row series that no row carries is omitted.</summary>
     public static string[] NamesOf(WindowPlan plan, GridColumns grid)
     {
         var configuration = plan.Topic.Grid!;

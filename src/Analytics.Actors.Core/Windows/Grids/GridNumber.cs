@@ -10,7 +10,7 @@ internal readonly struct GridNumber
 {
     private const sbyte IsDouble = -1;
 
-    // Integers below 2^53 and these powers are doubles, so that one division rounds once, and right.
+    // Integers below 2^53 and these powers are exact as doubles, so a single division is correctly rounded.
     private static readonly double[] Powers = [1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15];
 
     public const int DecimalsMax = 15;
@@ -29,7 +29,7 @@ internal readonly struct GridNumber
         Decimals = IsDouble;
     }
 
-    /// <summary>A number that was computed: as a decimal, if it is one of few digits.</summary>
+    /// <summary>Converts a computed number. A number with few digits is stored as a decimal.</summary>
     public static GridNumber Of(double value)
     {
         Span<byte> text = stackalloc byte[32];
@@ -37,10 +37,10 @@ internal readonly struct GridNumber
             ? number : new GridNumber(value);
     }
 
-    /// <summary>Below 0 for a double.</summary>
+    /// <summary>The number of decimal places. Negative if the number is stored as a double.</summary>
     public sbyte Decimals { get; }
 
-    /// <summary>Of a number with <see cref="Decimals"/>.</summary>
+    /// <summary>The digits as an integer. Valid only if <see cref="Decimals"/> is not negative.</summary>
     public long Integer => bits;
 
     public double Value => Decimals < 0 ? BitConverter.Int64BitsToDouble(bits) : bits / Powers[Decimals];
@@ -50,8 +50,8 @@ internal readonly struct GridNumber
     public static double PowerOf(int decimals) => Powers[decimals];
 
     /// <summary>
-    /// Reads a JSON number without an exponent, of up to 15 digits and no negative zero: those that a double keeps apart from
-    /// every other. Returns the place behind it, or -1 where the number must be read in another way or is none.
+    /// Parses a JSON number that a double can round-trip: at most 15 digits, no exponent, and not negative zero. Returns the position after the number, or
+    /// -1 if the text is invalid or needs the general parser.
     /// </summary>
     public static int TryRead(ReadOnlySpan<byte> json, int at, out GridNumber number)
     {
@@ -73,7 +73,7 @@ internal readonly struct GridNumber
             if (decimals == 0) return JsonScanner.Failed;
         }
 
-        // As many bytes as JsonText.ReadNumber knows to be exact; what has more may have run over, and is not looked at.
+        // The limit matches the length that JsonText.ReadNumber treats as exact. A longer number may have overflowed, so its value is discarded.
         if (at - start > 15 || (isNegative && integer == 0) || JsonScanner.At(json, at) is (byte)'e' or (byte)'E') return JsonScanner.Failed;
         number = new GridNumber(isNegative ? -integer : integer, decimals);
         return at;

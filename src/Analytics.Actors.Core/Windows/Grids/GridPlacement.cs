@@ -12,30 +12,30 @@ namespace Analytics.Actors.Core.Windows.Grids;
 /// </summary>
 internal readonly struct GridPlacement
 {
-    // A row is early by less than this part of a period. What is sent each minute is never that of an hour.
+    // A row is early if it precedes the next period by less than 1/60 of a period. A per-minute sample therefore never moves to the next hour.
     private const long EarlyPart = 60;
 
     private GridPlacement(long endLocalMs, int[] newest, List<(int Row, int Place)>? others) => (EndLocalMs, Newest, Others) = (endLocalMs, newest, others);
 
-    /// <summary>The newest period.</summary>
+    /// <summary>The position of the newest period on the time axis.</summary>
     public long EndLocalMs { get; }
 
-    /// <summary>Of each period, oldest first, its newest row, or -1.</summary>
+    /// <summary>The index of the newest row of each period, or -1 if the period has no row. The oldest period comes first.</summary>
     public int[] Newest { get; }
 
-    /// <summary>Other rows of these periods, which say what the newest one does not; those that give way first.</summary>
+    /// <summary>Older rows of these periods that may hold values which the newest row lacks, in ascending order of precedence.</summary>
     public List<(int Row, int Place)>? Others { get; }
 
-    /// <summary>Some row may belong to the period behind the one that contains it.</summary>
+    /// <summary>True if any row may belong to the period after the one that contains its time.</summary>
     public bool HasEarly { get; private init; }
 
-    /// <param name="window">Periods at most.</param>
-    /// <param name="isWhole">So many, also where there are rows of fewer.</param>
+    /// <param name="window">The maximum number of periods.</param>
+    /// <param name="isWhole">True to return the maximum number of periods even if the rows span fewer.</param>
     [SkipLocalsInit]
     public static GridPlacement Of(GridRows rows, TopicConfiguration topic, long period, int window, bool isWhole)
     {
         var all = rows.Rows;
-        // Aligned to the newest row, a period reaches back from its end; else it is the one that contains the time.
+        // With alignment to the newest row, a period extends back from its end. Otherwise a row belongs to the period that contains its time.
         var isByNewest = topic.Align == GridAlignment.Newest;
         var step = isByNewest ? MinuteMs : period;
         var starts = all.Length <= 1024 ? stackalloc long[all.Length] : new long[all.Length];
@@ -63,7 +63,7 @@ internal readonly struct GridPlacement
             {
                 if (rows.Compare(older, newer) > 0) (older, newer) = (newer, older);
                 rows.CountConflict(older, newer);
-                // One that says nothing at all takes nobody's place.
+                // A row without numbers does not replace a row with numbers.
                 if (!rows.HasNumber(newer)) newer = rows.HasNumber(older) ? older : newer;
                 else if (rows.HasNumber(older) && !rows.Covers(newer, older)) (others ??= []).Add((older, place));
             }
@@ -76,15 +76,15 @@ internal readonly struct GridPlacement
         return new GridPlacement(end, newest, others) { HasEarly = hasEarly };
     }
 
-    /// <summary>From when until when the periods of rows reach; of one that may belong to the next period, that is left open.</summary>
+    /// <summary>Returns the time range of the periods that the rows span. A period is excluded if its only row is an early first row.</summary>
     public static (long FromMs, long UntilMs) SpanOf(long firstMs, long lastMs, TopicConfiguration topic, long period) =>
         topic.Align == GridAlignment.Newest ? (firstMs - period + MinuteMs, lastMs)
             : (LocalClock.Floor(firstMs + period / EarlyPart, period), LocalClock.Floor(lastMs, period) + period - 1);
 
-    /// <param name="afterMs">How long after the start of its period a row is.</param>
+    /// <param name="afterMs">The offset of the row from the start of its period.</param>
     public static bool IsEarly(long afterMs, long period) => afterMs > period - period / EarlyPart;
 
-    /// <summary>The same of the rows of a grid by their own times.</summary>
+    /// <summary>Returns true if any of a grid's row times is early.</summary>
     public static bool HaveEarly(long[] rowTimes, long period) =>
         Array.Exists(rowTimes, time => time != GridColumns.NoRow && IsEarly(time - LocalClock.Floor(time, period), period));
 
@@ -94,7 +94,7 @@ internal readonly struct GridPlacement
         Array.Sort(order, rows.Compare);
         var times = Array.ConvertAll(order, index => rows.Rows[index].LocalMs);
         var most = period / EarlyPart;
-        // The first of the rows of one time, and the last.
+        // Move runs in both directions, because only the first or last of several rows with equal times is adjacent to an on-time row.
         var onTime = Array.ConvertAll(order, index => rows.Rows[index].LocalMs - starts[index] < most);
         Move(Enumerable.Range(1, Math.Max(0, order.Length - 1)), -1);
         Move(Enumerable.Range(0, Math.Max(0, order.Length - 1)).Reverse(), 1);
@@ -108,7 +108,7 @@ internal readonly struct GridPlacement
                 if (onTime[i] || !IsEarly(times[i] - start, period)) continue;
                 var beside = i + neighbour;
                 var isNext = onTime[beside] && Math.Abs(times[i] - times[beside]) > period - 2 * most;
-                // One of the same time goes where the other one went.
+                // Rows with equal times move together.
                 if (times[i] == times[beside] ? starts[order[beside]] == start : !isNext || IsTaken(i, start + period)) continue;
                 starts[order[i]] = start + period;
                 onTime[i] = true;
@@ -118,7 +118,7 @@ internal readonly struct GridPlacement
         bool IsTaken(int i, long start)
         {
             var next = Array.BinarySearch(times, i, times.Length - i, start);
-            // Of equal times it finds any.
+            // Among equal times, BinarySearch may return any index.
             if (next < 0) next = ~next;
             return next < times.Length && times[next] - start < period - most;
         }

@@ -6,20 +6,20 @@ namespace Analytics.Actors.Core.Windows.Grids;
 /// </summary>
 internal static class GridRank
 {
-    /// <summary>Nobody has said anything.</summary>
+    /// <summary>The rank of a cell that has never been written.</summary>
     public const long None = long.MinValue;
 
-    /// <param name="rowMs">The row's own time, on the axis of its grid.</param>
-    /// <param name="saidMs">Its record's, ms since 1970 UTC.</param>
-    /// <param name="placeMs">Its period's place on the axis.</param>
+    /// <param name="rowMs">The row's event time, on the axis of its grid.</param>
+    /// <param name="saidMs">The record timestamp, in Unix milliseconds.</param>
+    /// <param name="placeMs">The position of the row's period on the axis.</param>
     public static long Of(long rowMs, long saidMs, long placeMs) => Of(After(rowMs, placeMs), After(saidMs, placeMs));
 
-    /// <summary>The two times that a rank holds: of the row and of its record, ms after its period's place.</summary>
+    /// <summary>Unpacks the row time and the record timestamp of a rank, both in milliseconds relative to the period.</summary>
     public static (int Row, int Said) Times(long rank) => ((int)((rank - (int)rank) >> 32), (int)rank);
 
     public static long Of(int row, int said) => ((long)row << 32) + said;
 
-    /// <summary>The ranks of rows that were placed, as <see cref="GridColumns"/> keeps them.</summary>
+    /// <summary>Returns the ranks of placed rows in the format that <see cref="GridColumns"/> stores.</summary>
     public static (long SaidMs, long[]? Ranks) Of(GridRows rows, in GridPlacement places, long period, int[] columnOfKey, int keyCount)
     {
         var newest = places.Newest;
@@ -55,7 +55,7 @@ internal static class GridRank
         }
     }
 
-    // Where all that is known of each period came in one row, its rank does.
+    // If all cells of each period came from one row, one rank per period is enough.
     private static (long SaidMs, long[]? Ranks) Shortened(long[] ranks, int slots)
     {
         var ofRows = new long[ranks.Length / slots];

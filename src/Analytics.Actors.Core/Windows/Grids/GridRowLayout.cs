@@ -24,24 +24,24 @@ internal sealed class GridRowLayout(WindowPlan plan)
     private int length, end;
     private bool isKnown;
 
-    /// <summary>Rows of this layout have a list of keys, that of the last row.</summary>
+    /// <summary>True if rows of this layout have a key list. The list is then identical to that of the previous row.</summary>
     public bool HasKeys { get; private set; }
 
     public void Reset() => isKnown = false;
 
-    /// <summary>Rows are expected to look like this one from now on, if they can be read by that.</summary>
-    /// <param name="found">The members of the item, which is a row.</param>
+    /// <summary>Remembers the layout of this row for the following rows, if the fast path supports the layout.</summary>
+    /// <param name="found">The located fields of the row.</param>
     public void Learn(ReadOnlySpan<byte> item, ReadOnlySpan<JsonSlice> found)
     {
         pieces.Clear();
         HasKeys = plan.KeysSlot >= 0 && found[plan.KeysSlot].HasValue;
-        // Keys that are a series too are a value, and no text that is there again.
+        // A key list that is also a series is a value, so it cannot be matched as constant text.
         if (HasKeys && Array.Exists(plan.Series, series => series.Slot == plan.KeysSlot)) return;
-        // A list of keys, members that are null and whatever nobody asks for belong to what must be there again.
+        // The key list, null fields and undeclared fields are part of the constant text that the next row must repeat.
         if (plan.TimeSlot >= 0) pieces.Add(new Piece(Kind.Time, -1, found[plan.TimeSlot].Start, 0, found[plan.TimeSlot].Length));
         for (var i = 0; i < plan.Series.Length; i++) Add(Kind.Numbers, i, found[plan.Series[i].Slot]);
         for (var i = 0; i < plan.RowSeries.Length; i++) Add(Kind.Number, plan.Series.Length + i, found[plan.RowSeries[i].Slot]);
-        // The numbers of a row stand one behind the other in the order of the plan: so they must be written.
+        // A row's numbers are stored consecutively in plan order, so the JSON must have the series in that order.
         for (var i = 1; i < pieces.Count; i++)
             if (pieces[i - 1].Order >= 0 && pieces[i - 1].Start + pieces[i - 1].Length > pieces[i].Start) return;
         pieces.Sort(static (left, right) => left.Start.CompareTo(right.Start));
@@ -51,7 +51,7 @@ internal sealed class GridRowLayout(WindowPlan plan)
         var at = 0;
         for (var i = 0; i < pieces.Count; i++)
         {
-            // Values that stand inside others: a path that leads into what another one names.
+            // The fast path does not support nested values, where one declared path leads into the value of another.
             if (pieces[i].Start < at) return;
             (pieces[i], at) = (pieces[i] with { End = pieces[i].Start, Start = at }, pieces[i].Start + pieces[i].Length);
         }
@@ -66,7 +66,10 @@ internal sealed class GridRowLayout(WindowPlan plan)
         }
     }
 
-    /// <summary>Reads a row's numbers into <paramref name="rows"/>; false where it must be read in the general way, and what was added dropped.</summary>
+    /// <summary>
+    /// Reads a row's numbers into <paramref name="rows"/>. Returns false if the row needs the general parser. The caller must then discard the added
+    /// numbers.
+    /// </summary>
     public bool TryRead(ReadOnlySpan<byte> item, int keyCount, GridRows rows, out ParsedTime written)
     {
         written = default;
@@ -80,8 +83,8 @@ internal sealed class GridRowLayout(WindowPlan plan)
             at += before.Length;
             if (piece.Kind == Kind.Time)
             {
-                // A time of another length is not looked for; an escaped one, or one that ends elsewhere, is none. The last one may
-                // have been a number of one digit.
+                // The time must be a string without escapes and of the same length as in the remembered row. The remembered time may have been a one-digit
+                // number.
                 if (piece.Length < 2 || item.Length - at < piece.Length) return false;
                 var time = item.Slice(at, piece.Length);
                 if (time[0] != '"' || time[^1] != '"' || time[1..^1].IndexOfAny((byte)'"', (byte)'\\') >= 0) return false;
@@ -100,7 +103,7 @@ internal sealed class GridRowLayout(WindowPlan plan)
         return item[at..].SequenceEqual(text.AsSpan(end, length - end));
     }
 
-    // A series that the last row had as null is no absent one, but has no text to tell it by.
+    // A null series differs from an absent one, but neither has a piece, so isNull distinguishes them.
     private void AddAbsent(GridRows rows, int order, int keyCount)
     {
         if (order < plan.Series.Length) rows.AddAbsent(plan.Series[order], keyCount, isNull[order]);
@@ -130,7 +133,7 @@ internal sealed class GridRowLayout(WindowPlan plan)
             return next;
         }
 
-        // A number of many digits, an exponent, null, or something else.
+        // The value is a long number, a number with an exponent, null, or of another type.
         next = JsonScanner.SkipValue(item, at, 0);
         if (next < 0) return JsonScanner.Failed;
         switch (JsonScanner.Kind(item[at]))

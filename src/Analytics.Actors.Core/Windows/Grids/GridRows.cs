@@ -42,7 +42,7 @@ internal sealed class GridRows(WindowPlan plan)
     private static readonly int[] EmptyKeys = new int[0];
     private int heldFrom = int.MaxValue;
 
-    // Where a row has each key, from 1 on; all 0 between two uses.
+    // The 1-based position of each key in a row. All entries are 0 between uses.
     private int[] places = [];
 
     public ReadOnlySpan<Row> Rows => rows.AsSpan(0, rowCount);
@@ -57,18 +57,18 @@ internal sealed class GridRows(WindowPlan plan)
     /// <summary>True if any row labels its period by the end, with the time 24:00.</summary>
     public bool HasEndOfDay { get; private set; }
 
-    /// <summary>So many rows that were read gave way to another one of the same time that says something else.</summary>
+    /// <summary>The number of parsed rows that were superseded by a row with the same time and different values.</summary>
     public int Repeated { get; private set; }
 
-    /// <summary>The time of the first of them.</summary>
+    /// <summary>The time of the first row counted in <see cref="Repeated"/>.</summary>
     public long RepeatedMs { get; private set; }
 
-    /// <summary>The keys of the rows that a window holds already, in its order.</summary>
+    /// <summary>The keys of the rows that the window already holds, in the window's order.</summary>
     public int[] HeldKeys { get; private set; } = [];
 
     public ReadOnlySpan<GridNumber> Numbers => numbers.AsSpan(0, numberCount);
 
-    /// <summary>Texts of the numbers that a double does not hold exactly, by index in <see cref="Numbers"/>.</summary>
+    /// <summary>The text of each number that a double cannot represent exactly, by index in <see cref="Numbers"/>.</summary>
     public Dictionary<int, byte[]>? Exact { get; private set; }
 
     /// <summary>Returns a scratch buffer filled with missing values, in which the caller assembles one column.</summary>
@@ -80,7 +80,7 @@ internal sealed class GridRows(WindowPlan plan)
         return holes;
     }
 
-    /// <summary>The keys as an array that is never changed: stations with the same guns share one.</summary>
+    /// <summary>Returns the keys as an immutable array, so that stations with the same guns can share it.</summary>
     public byte[][] KeyList(List<byte[]> keys)
     {
         var isLast = keys.Count == keyList.Length;
@@ -88,7 +88,7 @@ internal sealed class GridRows(WindowPlan plan)
         return isLast ? keyList : keyList = [.. keys];
     }
 
-    /// <summary>Drops all rows and gives their memory back: nothing is held from one part to the next.</summary>
+    /// <summary>Removes all rows and returns the buffers to the pool, so that no memory is retained between station events.</summary>
     public void Clear()
     {
         Resize(ref rows, 0, 0);
@@ -101,7 +101,7 @@ internal sealed class GridRows(WindowPlan plan)
         layout.Reset();
     }
 
-    /// <summary>Adds a row that is known to be right.</summary>
+    /// <summary>Adds a row without validation.</summary>
     public void Add(Row row)
     {
         if (rowCount == rows.Length) Resize(ref rows, rowCount, Math.Max(256, rowCount * 2));
@@ -111,22 +111,22 @@ internal sealed class GridRows(WindowPlan plan)
     /// <summary>Marks the rows that are added next as rows that the window already holds.</summary>
     public void BeginExisting(int[] keys) => (heldFrom, HeldKeys) = (rowCount, keys);
 
-    /// <summary>Rows that name a period by its end stand in it from now on.</summary>
+    /// <summary>Moves all rows back by one period, for rows that label their period by its end.</summary>
     public void MoveBack(long period)
     {
         foreach (ref var row in rows.AsSpan(0, rowCount)) row = row with { LocalMs = row.LocalMs - period };
     }
 
-    /// <summary>Of some period a row that was read is the newest one, among those that were held.</summary>
+    /// <summary>True if a parsed row is the newest row of some period after the merge with the window's rows.</summary>
     public bool IsNewest { get; private set; }
 
     /// <summary>Records which rows are the newest of their periods.</summary>
     public void TrackNewest(int[] newest) => IsNewest = heldFrom != int.MaxValue && Array.Exists(newest, row => row >= 0 && IsRead(row));
 
-    // The row was read, and not held before.
+    // True for a newly parsed row, false for a row that the window already held.
     private bool IsRead(int row) => row < heldFrom;
 
-    /// <summary>Below 0 where the first row gives way to the other: it is older, or of an older record, or stands before it in the log.</summary>
+    /// <summary>Orders rows by event time, then by record timestamp, then by log position. The greater row takes precedence.</summary>
     public int Compare(int one, int other)
     {
         ref readonly var left = ref rows[one];
@@ -146,7 +146,6 @@ internal sealed class GridRows(WindowPlan plan)
         return true;
     }
 
-    /// <summary>Some row has a number.</summary>
     public bool HasNumbers
     {
         get
@@ -157,10 +156,9 @@ internal sealed class GridRows(WindowPlan plan)
         }
     }
 
-    /// <summary>The row has a number.</summary>
     public bool HasNumber(int row) => HasNumber(NumbersOf(rows[row]));
 
-    /// <summary>The row has a number of the key that it names there, or of its own series behind them.</summary>
+    /// <summary>Returns true if the row has a number for the key at this index. The index after the last key selects the row series.</summary>
     public bool HasNumber(int row, int key)
     {
         var numbersOf = NumbersOf(rows[row]);
@@ -178,7 +176,6 @@ internal sealed class GridRows(WindowPlan plan)
         if (Repeated++ == 0) RepeatedMs = rows[older].LocalMs;
     }
 
-    /// <summary>Takes rows out.</summary>
     public void Remove(bool[] which)
     {
         var kept = 0;
@@ -187,7 +184,7 @@ internal sealed class GridRows(WindowPlan plan)
         rowCount = kept;
     }
 
-    /// <summary>Adds a number of a row being put together.</summary>
+    /// <summary>Appends a number to the row under construction.</summary>
     public void Add(GridNumber number, byte[]? exactText = null)
     {
         if (exactText is not null) (Exact ??= [])[numberCount] = exactText;
@@ -195,8 +192,8 @@ internal sealed class GridRows(WindowPlan plan)
         numbers[numberCount++] = number;
     }
 
-    /// <summary>Reads one item as a row; null where it was added, or is past its ttl.</summary>
-    /// <param name="recordTimeMs">The record's time, for topics whose rows have no time of their own.</param>
+    /// <summary>Parses one item as a row. Returns null if the row was added or has exceeded its TTL.</summary>
+    /// <param name="recordTimeMs">The record timestamp, for topics whose rows have no time field.</param>
     public Rejection? Read(ReadOnlySpan<byte> item, EventTimeValidator times, PeriodAxis axis, long recordTimeMs)
     {
         var start = numberCount;
@@ -238,7 +235,7 @@ internal sealed class GridRows(WindowPlan plan)
         return count;
     }
 
-    // True where a number cannot be.
+    // Returns true if any number is out of range.
     private bool ApplyRules(int start, int keyCount)
     {
         var isAnyBeyond = false;
@@ -260,7 +257,7 @@ internal sealed class GridRows(WindowPlan plan)
         }
     }
 
-    // As it is written, or else as it is meant and without the guns that have no number.
+    // Parses the row strictly first. If that fails, retries leniently and without the guns whose key is null.
     private Rejection? ReadGenerally(ReadOnlySpan<byte> item, EventTimeValidator times, out ParsedTime written, out int[] keys)
     {
         var start = numberCount;
@@ -304,10 +301,10 @@ internal sealed class GridRows(WindowPlan plan)
         static bool Differ(in GridNumber one, in GridNumber other) => !one.IsMissing && !other.IsMissing && one.Value != other.Value;
     }
 
-    // A series of its keys, or a number, each.
+    // A row has one number per key for each keyed series, then one number per row series.
     private ReadOnlySpan<GridNumber> NumbersOf(in Row row) => Numbers.Slice(row.Start, plan.Series.Length * row.Keys.Length + plan.RowSeries.Length);
 
-    // The window ends at its newest row: one that cannot be would take the place of all others.
+    // The window ends at its newest row, so a row in the far future would evict all other rows.
     private static Rejection TooFarAhead(long timeMs) =>
         new("time-ahead", $"The row's timestamp {RecordTimestamp.Format(timeMs)} is too far in the future. To accept it, increase the topic's \"maxAhead\".");
 
@@ -354,7 +351,7 @@ internal sealed class GridRows(WindowPlan plan)
         return true;
     }
 
-    // Each key behind the members that stand in front of it, as one text: the gun "1" of the cabinet "H2" is "H2/1".
+    // Prefixes each key with its parent fields. For example, gun "1" of cabinet "H2" becomes "H2/1".
     private byte[]? JoinKeys(ReadOnlySpan<byte> item, ReadOnlySpan<JsonSlice> found, ReadOnlySpan<byte> list)
     {
         var elements = JsonList.Elements(list);
@@ -450,7 +447,7 @@ internal sealed class GridRows(WindowPlan plan)
         return null;
     }
 
-    /// <summary>Adds what an absent series means: holes, unless it has a default.</summary>
+    /// <summary>Adds the values for an absent series: the default if one is declared, otherwise missing values.</summary>
     public void AddAbsent(FieldPlan series, int count, bool isNull = false)
     {
         if (series.Default is null || isNull) AddMissing(count);
@@ -476,7 +473,6 @@ internal sealed class GridRows(WindowPlan plan)
         return true;
     }
 
-    /// <summary>Adds a JSON number.</summary>
     public void Read(ReadOnlySpan<byte> text)
     {
         if (GridNumber.TryRead(text, 0, out var number) == text.Length)

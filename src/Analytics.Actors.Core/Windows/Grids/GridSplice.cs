@@ -10,7 +10,7 @@ internal static class GridSplice
 {
     private const int RowsOnStack = 1_024;
 
-    /// <summary>The window with the part; the window itself where the part says nothing newer; null where the rows must be placed anew.</summary>
+    /// <summary>Merges the update into the window. Returns the same window if the update has nothing newer, or null if the rows must be placed again.</summary>
     [SkipLocalsInit]
     public static GridColumns? Join(GridColumns held, GridColumns part)
     {
@@ -95,7 +95,7 @@ internal static class GridSplice
         return true;
     }
 
-    // It has all numbers that the other one can have.
+    // Returns true if the grid has a number in every column that the other grid can have.
     private static bool IsFull(GridColumns grid, GridColumns other)
     {
         foreach (var column in grid.Keyed)

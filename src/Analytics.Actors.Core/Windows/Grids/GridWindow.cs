@@ -18,7 +18,7 @@ internal sealed class GridWindow : TopicWindow
 {
     private const int GridOverhead = 256;
 
-    // Between these a jump looks like another unit.
+    // A jump by a factor between JumpFrom and JumpTo suggests a different unit.
     private const double JumpFrom = 300, JumpTo = 3_000, HugeKw = 3_000;
 
     private GridColumns? grid;
@@ -79,7 +79,7 @@ internal sealed class GridWindow : TopicWindow
 
         if (rows.Keys.Count > Plan.KeysMax) return TooManyKeys(items, rows.Keys.Count);
 
-        // While guns are not heard, what is known of them stays.
+        // Keep the known values of guns while they do not report.
         if ((Topic.Mode == UpdateMode.Merge || grid is not null) && rows.RemoveEmpty() is > 0 and var unheard) WarnEmptyRows(unheard);
         var changed = !rows.Rows.IsEmpty;
         if (changed)
@@ -99,7 +99,7 @@ internal sealed class GridWindow : TopicWindow
 
             next = next.Ends == ends ? next : next with { Ends = ends };
             changed = !ReferenceEquals(next, grid);
-            // An hour of which a row names the time alone is idle; where its numbers are known, the row says nothing of them.
+            // A row with only a time means an idle hour, but it does not overwrite known numbers for that hour.
             if (!changed && !isHeard) WarnEmptyRows(count);
             else if (!changed) times.WarnOutdated(axis.UtcMs(lastMs), count);
             if (rows.Repeated > 0) WarnRepeatedTime(rows, next, items);
@@ -167,7 +167,7 @@ internal sealed class GridWindow : TopicWindow
         state.Number(GridState.EndLocalMsFieldNumber, held.EndLocalMs);
     }
 
-    // Of each row that there is, the times that decide, counted from its period.
+    // Saves the row time and the record timestamp of each existing row, relative to its period.
     private static void SaveRanks(GridColumns held, StateWriter state)
     {
         if (held.Ranks is not { } ranks)
@@ -199,7 +199,7 @@ internal sealed class GridWindow : TopicWindow
         return ranks;
     }
 
-    /// <summary>Takes over the rows that still fit; where periods or their number changed, they are placed anew.</summary>
+    /// <summary>Restores the rows that still fit. If the period length or count has changed, the rows are placed again.</summary>
     internal void Restore(GridState state)
     {
         appliedMs = state.AppliedMs;
@@ -209,7 +209,7 @@ internal sealed class GridWindow : TopicWindow
         Array.Fill(times, GridColumns.NoRow);
         var rows = state.Rows.Select(back => count - 1 - back).ToArray();
         for (var i = 0; i < rows.Length; i++) times[rows[i]] = state.RowTimesLocalMs[i];
-        // What was saved by an offset that never changes keeps what it showed, whatever the clock is by which it is read.
+        // State that was saved with a fixed UTC offset keeps its local times, whichever clock is configured at restore.
         var (clock, periodMs) = (Context.Times.Clock, Math.Max(1, state.PeriodMs));
         var axis = state.Zone.Length > 0 && LocalClock.TryParse(state.Zone, out var zone) ? new PeriodAxis(zone, periodMs)
             : clock.IsFixed ? new PeriodAxis(clock, periodMs) : PeriodAxis.InLocalTime(clock, periodMs);
@@ -245,7 +245,7 @@ internal sealed class GridWindow : TopicWindow
         return placed is null ? null : placed with { Ends = held.Ends };
     }
 
-    // Who writes 24:00 names all periods so, those that have come before too.
+    // A producer that writes 24:00 labels all periods by their end, including the earlier ones.
     private PeriodEnds EndsOf(GridRows rows) => Topic.Align switch
     {
         GridAlignment.End => PeriodEnds.Declared,
@@ -257,7 +257,7 @@ internal sealed class GridWindow : TopicWindow
     {
         if (grid is null) return GridColumns.Place(Topic, rows, axis)!;
         var held = grid;
-        // Rows with values of the station alone say nothing of its guns, and so take none away.
+        // Rows with only station-level values do not describe the guns, so they must not remove any gun.
         if (Topic.Mode == UpdateMode.Replace && (rows.HasKeyLists || grid.Keys.Length == 0))
         {
             if (WithoutRangeOf(rows, axis) is not { } others) return grid;
@@ -301,7 +301,7 @@ internal sealed class GridWindow : TopicWindow
                 for (var end = at + (isKeyed ? row.Keys.Length : 1); at < end; at++)
                     if (rows.Numbers[at].Value > largest) largest = rows.Numbers[at].Value;
                 var column = isKeyed ? held?.Keyed[series] : held?.Single[series - Plan.Series.Length];
-                // Mostly the last period says already that all is well.
+                // The newest period usually rules out a jump, which avoids scanning the whole column.
                 if (column is not null && largest > column.Largest(held!.Count - 1, 1) * JumpFrom)
                     before[series] = Math.Max(before[series], column.Largest(0, held.Count));
                 (string How, double Than)? jump = IsJump(largest, before[series]) ? ("earlier values reached", before[series])
@@ -391,7 +391,7 @@ internal sealed class GridWindow : TopicWindow
         ref var notices = ref Context.Times.Warn();
         notices.Repeated += rows.Repeated;
         notices.RepeatedMs = placed.Axis.LocalMs(rows.RepeatedMs);
-        // Clocks are put back in the night to a Sunday; cabinets each send a row for every hour; and some meters name an hour twice, and not the next.
+        // Known causes: daylight saving time ends early on a Sunday, each cabinet sends its own hourly row, or a meter repeats an hour and skips the next.
         var shown = DateTime.UnixEpoch.AddMilliseconds(notices.RepeatedMs);
         var behind = placed.Count - (placed.EndLocalMs - LocalClock.Floor(rows.RepeatedMs, placed.PeriodMs)) / placed.PeriodMs;
         notices.RepeatedHint = Plan.TimeSlot < 0 ? Context.KeysAdvice[1] ??= AdviseTime(items)
@@ -407,7 +407,7 @@ internal sealed class GridWindow : TopicWindow
             ? $"Set \"time\": \"{member}\" to use the timestamp of each row"
             : "Each row must have its own timestamp field");
 
-    /// <summary>A row's time in UTC; none counts as younger than the change that brought it.</summary>
+    /// <summary>Returns a row's time in UTC, capped at the time when the window was last updated.</summary>
     private long EffectiveMs(GridColumns held, long localMs) => Math.Min(held.Axis.UtcMs(localMs), appliedMs);
 
     private static void Save(GridColumns held, GridColumn column, string source, bool keyed, StateWriter state)
@@ -434,7 +434,7 @@ internal sealed class GridWindow : TopicWindow
             var values = MemoryMarshal.Cast<byte, double>(state.Reserve(rows * width * sizeof(double)));
             for (int row = 0, to = 0; row < held.Count; row++)
             {
-                // Rows that follow each other are copied together.
+                // Copy consecutive rows in one call.
                 var from = row;
                 while (row < held.Count && held.HasRow(row)) row++;
                 column.CopyTo(from * width, values.Slice(to, (row - from) * width));

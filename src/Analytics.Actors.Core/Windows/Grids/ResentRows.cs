@@ -27,7 +27,7 @@ internal static class ResentRows
         rows.Remove(isSame);
         var leave = Math.Max(0, first + isSame.Length - count);
         if (held.Ranks is null && saidMs <= held.RecordMs) return saidMs < held.RecordMs ? held : held with { };
-        // All rows that do not leave the window were said again.
+        // All rows that remain in the window were resent.
         if (held.Ranks is null && count - leave == repeated) return held with { RecordMs = saidMs };
         var (ranks, isNewer) = (new long[count], false);
         for (var row = 0; row < count; row++)
@@ -42,7 +42,7 @@ internal static class ResentRows
         return isNewer ? held with { RecordMs = 0, Ranks = ranks } : held;
     }
 
-    // One row a period, just at its time.
+    // Returns true if the rows are exactly one period apart.
     private static bool AreRegular(GridRows rows, long period)
     {
         var all = rows.Rows;

@@ -47,7 +47,7 @@ internal static class SeriesParser
         return true;
     }
 
-    /// <summary>Reads numbers and nulls up to the end of the list in which the reader stands.</summary>
+    /// <summary>Reads numbers and nulls up to the end of the current list.</summary>
     private static bool TryReadNumbers(ref Utf8JsonReader reader, List<double> values)
     {
         for (; reader.TokenType != JsonTokenType.EndArray; reader.Read())

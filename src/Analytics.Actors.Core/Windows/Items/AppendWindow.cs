@@ -19,7 +19,7 @@ internal sealed class AppendWindow : TopicWindow
     // The limit in mode merge, where each entry holds a value for some key that no other entry has.
     private const int MergedEntriesMax = 1_024;
 
-    // Windows of one entry are by far the most frequent; larger ones get an array that grows as they fill.
+    // Most windows hold one entry and need no array. Larger windows use an array that grows as they fill.
     private Entry single;
     private Entry[]? several;
     private int count;
@@ -28,7 +28,7 @@ internal sealed class AppendWindow : TopicWindow
     {
     }
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The entries, oldest first.</summary>
     internal ReadOnlySpan<Entry> Entries => Slots[..count];
 
     private bool Merges => Topic.Mode == UpdateMode.Merge;
@@ -72,7 +72,7 @@ internal sealed class AppendWindow : TopicWindow
         List<RejectedItem>? rejected = null;
         var times = Context.Times;
         times.Begin(recordTimeMs, nowMs);
-        // Of mode Replace: what the window holds until the part has shown that it is not older.
+        // In mode replace, the window keeps its entries until it is known that the station event is not older than them.
         var replacedMs = Topic.Mode == UpdateMode.Replace && count > 0 ? NewestTimeMs : null;
         List<(long TimeMs, ReadOnlyMemory<byte> Item)>? taken = null;
         var changed = false;
@@ -140,7 +140,7 @@ internal sealed class AppendWindow : TopicWindow
         return new Entry(timeMs, saved, item.Length) { HeaderLength = (byte)(saved.Length - item.Length) };
     }
 
-    /// <summary>Takes over what still fits: the newest entries that the topic, as it is now, would accept.</summary>
+    /// <summary>Restores the newest entries that the topic's current configuration accepts.</summary>
     internal void Restore(EntriesState state)
     {
         foreach (var entry in state.Entries)
@@ -161,7 +161,7 @@ internal sealed class AppendWindow : TopicWindow
 
     protected override InputFragment? ShapeCore()
     {
-        // Most shapes are slices of the entries' bytes; none of them is told from the others here.
+        // Most shapes reference the entries' bytes, so the entries are marked as shared for every shape.
         ShareEntries();
         return Topic.Shape == ShapeKind.Orders ? ShapeItems() : Shape(Plan, Entries)?.NestUnder(Topic.ShapeField);
     }
@@ -188,7 +188,7 @@ internal sealed class AppendWindow : TopicWindow
         return new JsonFragment(Context.FieldNames, [json.EndList().ToArray()]);
     }
 
-    // Only an item that names its time can be older than what is there: records come in the order of their partition.
+    // Only an item with its own event time can be older than the stored data, because records arrive in partition order.
     private bool Replace(List<(long TimeMs, ReadOnlyMemory<byte> Item)> taken, long replacedMs)
     {
         if (Plan.TimeSlot >= 0 && taken.Max(item => item.TimeMs) is var newestMs && newestMs < replacedMs)
@@ -215,7 +215,7 @@ internal sealed class AppendWindow : TopicWindow
         return false;
     }
 
-    /// <summary>Gives the array in which it stands; null where there are newer ones enough.</summary>
+    /// <summary>Inserts the item in time order and returns its array. Returns null if the window is full of newer entries.</summary>
     private byte[]? AddInOrder(long timeMs, ReadOnlySpan<byte> item)
     {
         var place = count;
@@ -259,7 +259,7 @@ internal sealed class AppendWindow : TopicWindow
         slots[count++] = Entry.Of(timeMs, item, Context.Pool);
     }
 
-    /// <summary>Drops the other entries; true where there were any.</summary>
+    /// <summary>Drops the entries that do not match the predicate. Returns true if any entry was dropped.</summary>
     private bool Keep(Func<Entry, long, bool> keeps, long argument)
     {
         var slots = Slots;

@@ -13,12 +13,9 @@ internal readonly record struct Entry(long TimeMs, byte[] Array, int Length, boo
     /// </summary>
     public byte HeaderLength { get; init; }
 
-    /// <summary>The item's bytes.</summary>
     public ReadOnlyMemory<byte> Item => new(Array, HeaderLength, Length);
 
-    /// <summary>
-    /// The item in the place of an earlier one: in its array, where nobody else looks at it and it is as long as a new one would be.
-    /// </summary>
+    /// <summary>Returns an entry that replaces this one. The array is reused if it is not shared and has the right size class.</summary>
     public Entry With(long timeMs, ReadOnlySpan<byte> item, ItemPool pool)
     {
         if (!IsShared && HeaderLength == 0 && ItemPool.Fits(Array, item.Length))
@@ -49,10 +46,10 @@ internal interface IHasEntry
 /// <summary>Computes the newest time and the memory size of a window's entries.</summary>
 internal static class EntryStatistics
 {
-    // What an entry costs besides its bytes: its slot and the array's header.
+    // The bytes that an entry needs besides its item: its slot and the array header.
     private const int Overhead = 64;
 
-    /// <summary>Time of the newest entry; null where there is none.</summary>
+    /// <summary>Returns the time of the newest entry, or null if there are no entries.</summary>
     public static long? NewestMs<T>(this ReadOnlySpan<T> held)
         where T : struct, IHasEntry
     {

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// </summary>
 internal sealed class ItemPool
 {
-    // Lengths in steps of 8 up to 1 KB (what the heap rounds to anyway), then eight steps to each power of two.
+    // Size classes grow in steps of 8 bytes up to 1 KB, which matches the heap's alignment. Above that, each power of two has eight classes.
     private const int SmallMax = 1024, SmallClasses = SmallMax / 8, LengthMax = 16 * 1024, ClassCount = SmallClasses + 4 * 8;
     private const int KeptPerClass = 8, KeptBytesMax = 64 * 1024;
 
@@ -16,7 +16,7 @@ internal sealed class ItemPool
     private readonly byte[] counts = new byte[ClassCount];
     private int keptBytes;
 
-    /// <summary>An array of at least this length, with anything in it.</summary>
+    /// <summary>Returns an uninitialized array of at least this length.</summary>
     public byte[] Rent(int length)
     {
         if (length > LengthMax) return GC.AllocateUninitializedArray<byte>(length);
@@ -29,7 +29,7 @@ internal sealed class ItemPool
         return array;
     }
 
-    /// <summary>An array that begins with these bytes.</summary>
+    /// <summary>Returns a pooled array that starts with a copy of these bytes.</summary>
     public byte[] Copy(ReadOnlySpan<byte> bytes)
     {
         var array = Rent(bytes.Length);
@@ -37,11 +37,11 @@ internal sealed class ItemPool
         return array;
     }
 
-    /// <summary>The array is of the length that one rented for so many bytes has.</summary>
+    /// <summary>Returns true if the array has the size that <see cref="Rent"/> would return for this length.</summary>
     public static bool Fits(byte[] array, int length) =>
         array.Length == (length > LengthMax ? length : length <= SmallMax ? Math.Max(8, (length + 7) & ~7) : ClassOf(length).Size);
 
-    /// <summary>Takes an array back that nobody looks at any more.</summary>
+    /// <summary>Returns an array to the pool. The array must not be referenced afterwards.</summary>
     public void Return(byte[] array)
     {
         if (array.Length is 0 or > LengthMax || keptBytes + array.Length > KeptBytesMax) return;
@@ -59,7 +59,7 @@ internal sealed class ItemPool
             return (units - 1, units << 3);
         }
 
-        // 1025 to 2048 is one power in eight steps of 128, and so on.
+        // Lengths from 1025 to 2048 use eight steps of 128 bytes. The step doubles with each power of two.
         var shift = BitOperations.Log2((uint)length - 1) - 3;
         var step = ((length - 1) >> shift) + 1;
         return (SmallClasses + (shift - 7) * 8 + step - 9, step << shift);

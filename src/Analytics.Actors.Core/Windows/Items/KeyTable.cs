@@ -12,26 +12,25 @@ internal sealed class KeyTable
 {
     private const int TextMax = 256;
 
-    // What pads a text, as with ids of stations.
+    // Keys are trimmed of the same characters as station ids.
     private const string Padding = " \t\r\n\0";
     private readonly Dictionary<string, int> ids = new(StringComparer.Ordinal);
 
-    // Those behind the count are of an earlier use: keys are the same again and again, and never changed.
+    // Entries beyond Count remain from an earlier use. They are immutable and can be reused, because the same keys usually recur.
     private readonly List<(byte[] Spelling, string Text)> known = [];
 
     public int Count { get; private set; }
 
-    /// <summary>The key as it was first written.</summary>
+    /// <summary>Returns the key as it was first written.</summary>
     public byte[] Spelling(int id) => known[id].Spelling;
 
-    /// <summary>Forgets all keys.</summary>
     public void Clear()
     {
         ids.Clear();
         Count = 0;
     }
 
-    /// <summary>The key's number; -1 where the value is no key.</summary>
+    /// <summary>Returns the id of a key, or -1 if the value is not a valid key.</summary>
     public int IdOf(ReadOnlySpan<byte> json, JsonTokenType kind)
     {
         if (json.Length > TextMax) return -1;
@@ -74,7 +73,7 @@ internal sealed class KeyTable
         }
         catch (InvalidOperationException)
         {
-            // Bytes that are not UTF-8 cannot be copied as text.
+            // The string is not valid UTF-8.
             return false;
         }
     }

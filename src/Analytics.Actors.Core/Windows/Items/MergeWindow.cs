@@ -21,7 +21,7 @@ internal sealed class MergeWindow : TopicWindow
     // The limit per device. Above the limit, the two oldest updates are merged.
     private const int UpdatesMax = 16;
 
-    // By device, then from the first that gives way to the last.
+    // Sorted by device, then in ascending order of precedence.
     private Update[] held = [];
     private long asOfMs;
 
@@ -35,7 +35,7 @@ internal sealed class MergeWindow : TopicWindow
     /// <param name="UntilMs">The end of that period.</param>
     private readonly record struct Update(Entry Entry, JsonSlice Code, long ValidMs, long UntilMs) : IHasEntry
     {
-        /// <summary>When it was said, or when it begins to be valid, if that is later.</summary>
+        /// <summary>The update's time, or the start of its validity period if that is later.</summary>
         public long FromMs => Entry.TimeMs;
 
         public bool HasStartedAt(long timeMs) => FromMs != ValidMs || FromMs <= timeMs;
@@ -58,12 +58,12 @@ internal sealed class MergeWindow : TopicWindow
 
     private bool HasDevices => Topic.Shape == ShapeKind.Devices;
 
-    // Each device has its latest item alone: the one that came last, unless it names an older time.
+    // True if each device keeps only one item: the last to arrive, unless its event time is older.
     private bool IsLatestOfDevice => Topic.Mode == UpdateMode.Device;
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
-        // A single item is fully read before the window changes. Otherwise the statements are kept aside, and their arrays are not reused.
+        // A single item is fully read before the window changes. Otherwise the updates are saved for a rollback, and their arrays are not reused.
         if (items.Length == 1) return ApplyItems(items, recordTimeMs, nowMs);
         foreach (ref var statement in held.AsSpan()) statement = statement with { Entry = statement.Entry with { IsShared = true } };
         Update[] before = [.. held];
@@ -94,7 +94,7 @@ internal sealed class MergeWindow : TopicWindow
             }
 
             var timeMs = IsLatestOfDevice ? times.EntryMs(time) : times.UpdateMs(time);
-            // Where nothing is merged, items without a time of their own are in the order in which they came.
+            // In mode append, items without an event time keep their arrival order.
             if (Topic.Mode == UpdateMode.Append && time is null)
                 foreach (ref readonly var before in held.AsSpan())
                     if (before.FromMs != before.ValidMs) timeMs = Math.Max(timeMs, before.FromMs);
@@ -115,7 +115,7 @@ internal sealed class MergeWindow : TopicWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    /// <summary>A device that says nothing for so long goes whole; and with time another tariff counts.</summary>
+    /// <summary>Drops all updates of each device that has been idle for longer than the TTL. Also detects when another tariff takes effect.</summary>
     public override bool Expire(long nowMs)
     {
         var before = asOfMs;
@@ -179,7 +179,7 @@ internal sealed class MergeWindow : TopicWindow
         state.Close(HasDevices ? WindowState.DevicesFieldNumber : WindowState.EntriesFieldNumber, 0);
     }
 
-    /// <summary>Takes over what the topic, as it is now, would accept.</summary>
+    /// <summary>Restores the updates that the topic's current configuration accepts.</summary>
     internal void Restore(IEnumerable<(long TimeMs, ReadOnlyMemory<byte> Item)> saved)
     {
         foreach (var (timeMs, bytes) in saved)
@@ -220,13 +220,13 @@ internal sealed class MergeWindow : TopicWindow
         return FragmentJson.With(now, tariff.Next, later.ToJsonObject());
     }
 
-    /// <param name="isLast">Whatever its time is.</param>
+    /// <param name="isLast">True to treat the update as the newest, regardless of its time.</param>
     private bool Put(in Update statement, bool isLast)
     {
         var (start, end) = GroupOf(statement.Device);
         var place = end;
         while (!isLast && place > start && IsOlder(statement, held[place - 1])) place--;
-        // Mostly one item takes the place of the one before.
+        // In the common case, the item replaces its only predecessor.
         if (end - start == 1 && place == end && Covers(statement, held[start]))
         {
             Context.Overwrites.CompareItems(statement.Item, held[start].Item);
@@ -255,7 +255,7 @@ internal sealed class MergeWindow : TopicWindow
     private static bool IsOlder(in Update one, in Update other) =>
         one.FromMs < other.FromMs || (one.FromMs == other.FromMs && one.ValidMs < other.ValidMs);
 
-    // Whenever the older one counts the newer one does, and says all that it says.
+    // Returns true if the newer update applies whenever the older one does and supersedes all of its fields.
     private bool Covers(in Update newer, in Update older) =>
         Outlasts(newer, older) && (Topic.Mode != UpdateMode.Merge || ItemMerger.Covers(newer.Item, older.Item));
 
@@ -285,7 +285,8 @@ internal sealed class MergeWindow : TopicWindow
         group[0] = oldest[1] with { Entry = new Entry(oldest[1].FromMs, item, item.Length, true), Code = code };
     }
 
-    // All that counts at a time in one item, those that are over behind the others; empty where nothing does.
+    // Merges the updates that have started by this time into one item. Updates that have ended have lower precedence. Returns an empty array if none has
+    // started.
     private byte[] Merged(ReadOnlySpan<Update> statements, long timeMs)
     {
         if (statements.Length == 1) return statements[0].HasStartedAt(timeMs) ? statements[0].Item.ToArray() : [];
@@ -319,7 +320,7 @@ internal sealed class MergeWindow : TopicWindow
         return (start, end);
     }
 
-    // A time of day alone is no date from which something is valid.
+    // A time of day without a date does not define a validity period.
     private (long FromMs, long UntilMs) ValidityOf(ReadOnlySpan<byte> item)
     {
         if (!HasValidity) return (long.MinValue, long.MaxValue);

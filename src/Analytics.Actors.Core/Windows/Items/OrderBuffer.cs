@@ -11,7 +11,7 @@ internal struct OrderBuffer
 {
     private const byte Tag = (SecondState.ItemsFieldNumber << 3) | (byte)WireFormat.WireType.LengthDelimited;
 
-    // A length has at most five bytes.
+    // One byte for the tag and at most five for the length.
     private const int PrefixMax = 6;
 
     private byte[]? array;
@@ -45,7 +45,7 @@ internal struct OrderBuffer
         Count++;
     }
 
-    /// <summary>The orders as they are now, for whoever looks at them later: the array is never written to again.</summary>
+    /// <summary>Returns a snapshot of the orders. The array is never written again.</summary>
     public ReadOnlyMemory<byte> Share()
     {
         isShared = true;
@@ -59,8 +59,8 @@ internal struct OrderBuffer
     }
 
     /// <summary>
-    /// The orders go; returns a buffer without any in their array, unless somebody shares it. One that had room for far
-    /// more than the last second needed goes to the pool.
+    /// Returns an empty buffer that reuses this buffer's array, unless the array is shared. An array that is much larger than the last second needed goes
+    /// back to the pool.
     /// </summary>
     public readonly OrderBuffer Emptied(int lastLength, ItemPool pool)
     {
@@ -70,7 +70,7 @@ internal struct OrderBuffer
         return default;
     }
 
-    /// <summary>Takes the first order off.</summary>
+    /// <summary>Removes and returns the first order.</summary>
     public static ReadOnlyMemory<byte> TakeFirst(ref ReadOnlyMemory<byte> orders)
     {
         var span = orders.Span;

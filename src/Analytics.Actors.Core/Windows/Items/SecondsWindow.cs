@@ -24,7 +24,7 @@ internal sealed class SecondsWindow : TopicWindow
     /// <summary>The inactivity after which the open second closes, in milliseconds of processing time.</summary>
     public const long IdleMs = 1_000;
 
-    // The time of items that are rejected: they sort before all others.
+    // The time of rejected items, which sort before all other items.
     private const long None = long.MinValue + 999;
 
     private static readonly WindowTimer CloseTimer = new("order-second", WaitsForSources: false);
@@ -32,7 +32,7 @@ internal sealed class SecondsWindow : TopicWindow
     private Second open;
     private Second closed;
 
-    // The orders of the closed second, where somebody has asked for them.
+    // The orders of the closed second, if a caller has requested them.
     private OrdersFragment? delivered;
     private long? lastDelivered;
     private long lastArrivalMs;
@@ -41,7 +41,7 @@ internal sealed class SecondsWindow : TopicWindow
     {
     }
 
-    /// <summary>Orders that came after their second had been delivered, since the window exists.</summary>
+    /// <summary>The number of orders that arrived after their second was delivered, since the window was created.</summary>
     public long LateCount { get; private set; }
 
     public override WindowTimer TimerKind => CloseTimer;
@@ -52,25 +52,25 @@ internal sealed class SecondsWindow : TopicWindow
 
     public override string SkipReason => "invalid: the record contains no charging order for the station";
 
-    /// <summary>A second has been delivered and is not past its ttl.</summary>
+    /// <summary>True if a second has been delivered and has not exceeded the TTL.</summary>
     public bool HasClosedSecond => !closed.IsEmpty;
 
     public override bool HasInput => HasClosedSecond;
 
     public override bool IsEmpty => open.IsEmpty && closed.IsEmpty;
 
-    /// <summary>Time of the newest order that was delivered: what is still open is no data yet.</summary>
+    /// <summary>The time of the newest delivered order. Orders of the open second do not count.</summary>
     public override long? NewestTimeMs => closed.IsEmpty ? null : closed.NewestTimeMs;
 
     public override long SizeBytes => open.Size + closed.Size;
 
     private bool HasReaders => !Context.ExecutionPlan.IsEmpty;
 
-    /// <summary>Adds a part's items, the older seconds among them first. All items are read before the window changes.</summary>
-    /// <param name="items">Each one JSON value. What is kept of them is copied.</param>
-    /// <param name="recordTimeMs">The record's timestamp, ms since 1970 UTC: the event time of items without their own.</param>
-    /// <param name="nowMs">Now, ms since 1970 UTC; an event time in the future counts as now, or it would hold up all others.</param>
-    /// <param name="delivers">Somebody wants the orders of the seconds that close.</param>
+    /// <summary>Adds the items of a station event, oldest second first. All items are read before the window changes.</summary>
+    /// <param name="items">One JSON value per item. The window copies the bytes that it keeps.</param>
+    /// <param name="recordTimeMs">The record timestamp in Unix milliseconds, which is the event time of items that have none.</param>
+    /// <param name="nowMs">The current time in Unix milliseconds. Future event times are clamped to it, so that they do not block later orders.</param>
+    /// <param name="delivers">True if the caller needs the orders of the seconds that close.</param>
     /// <param name="isWarm">The items are from a warm record.</param>
     [SkipLocalsInit]
     public SecondsChange Add(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs, bool delivers = true, bool isWarm = false)
@@ -108,7 +108,7 @@ internal sealed class SecondsWindow : TopicWindow
         var order = OrderOf(times);
         for (var from = 0; from < items.Length;)
         {
-            // A record's items of one second belong together, wherever they stand in it.
+            // A record's items of the same second form one group, regardless of their position in the record.
             var number = SecondOf(times[order is null ? from : order[from]]);
             var to = from + 1;
             while (to < items.Length && SecondOf(times[order is null ? to : order[to]]) == number) to++;
@@ -125,7 +125,7 @@ internal sealed class SecondsWindow : TopicWindow
                 }
 
                 var second = AddSecond(number, isLate, run, delivers, ref closings);
-                // Seconds come in ascending order; only late ones, which are first, join another than their own.
+                // Seconds are processed in ascending order. Only late items, which come first, join a second other than their own.
                 if (joined.Count == 0 || (joined[0] != second && joined[^1] != second)) joined.Add(second);
             }
 
@@ -154,14 +154,14 @@ internal sealed class SecondsWindow : TopicWindow
         return new WindowChange(true, []) { Closed = closings };
     }
 
-    /// <summary>As <see cref="Add"/>, for those who do not need to know which second closed.</summary>
+    /// <summary>Calls <see cref="Add"/>, for callers that do not need to know which seconds closed.</summary>
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
         var change = Add(items, recordTimeMs, nowMs);
         return new WindowChange(change.Closed.Count > 0, change.Rejected);
     }
 
-    /// <summary>Drops delivered orders; the open second waits for its delivery, however old it is.</summary>
+    /// <summary>Drops expired delivered orders. The open second never expires before its delivery.</summary>
     public override bool Expire(long nowMs)
     {
         if (Topic.TtlMs is not { } ttl || closed.IsEmpty || nowMs - closed.NewestTimeMs <= ttl) return false;
@@ -213,7 +213,7 @@ internal sealed class SecondsWindow : TopicWindow
     {
         if (isLate)
         {
-            // Nothing between the delivered seconds and the open one is skipped by this: it is the very next second.
+            // Late orders open the second directly after the last delivered one, so no undelivered second is skipped.
             if (open.IsEmpty) open = new Second(lastDelivered!.Value + 1);
             open.Add(run, Context.Pool);
             return open.Number;
@@ -229,7 +229,7 @@ internal sealed class SecondsWindow : TopicWindow
 
         if (!open.IsEmpty && number > open.Number)
         {
-            // The orders that were delivered before make room for those that come.
+            // Reuse the array of the previously delivered orders for the new second.
             var emptied = closed.Orders.Emptied(open.Orders.Bytes.Length, Context.Pool);
             closed = default;
             Deliver(open, delivers, ref closings);
@@ -252,7 +252,7 @@ internal sealed class SecondsWindow : TopicWindow
         closings.Add(new ClosedSlot(second.Number, delivered));
     }
 
-    /// <summary>The items' places by second, and within one as they arrived; null where they are in that order.</summary>
+    /// <summary>Returns the item indexes sorted by second and then by arrival, or null if the items are already in that order.</summary>
     private static int[]? OrderOf(ReadOnlySpan<long> times)
     {
         for (var i = 1; i < times.Length; i++)

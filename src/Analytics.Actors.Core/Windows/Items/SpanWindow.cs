@@ -18,20 +18,20 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// of the module use the same spans. A span keeps its original length when the configured length changes.</remarks>
 internal sealed class SpanWindow : TopicWindow
 {
-    /// <summary>Late entries wait this long for others, to be corrected together, ms.</summary>
+    /// <summary>How long a late entry waits for further late entries, in milliseconds, so that one correction covers them all.</summary>
     public const long CorrectionGatherMs = 1_000;
 
     // The state of a station without spans is dropped after this much inactivity.
     private const long IdleRetentionMs = 24 * 3_600_000;
 
-    // Ascending. Mostly there is one.
+    // Sorted by start time. There is usually only one span.
     private readonly List<Bucket> spans = [];
     private long newestMs = long.MinValue, arrivedMs, closedUntilMs = long.MinValue;
 
-    // What the module was called for before this time is not kept any more: nothing tells it from spans without an entry.
+    // Closed spans before this time have been evicted, so they cannot be distinguished from spans without entries.
     private long keptFromMs = long.MinValue;
 
-    // The end of the oldest span that the module has not been called for, and when the first correction is due: asked for with every record.
+    // The end of the oldest open span, and the due time of the first correction. Both are cached because every record reads them.
     private long oldestEndMs = long.MaxValue, correctionDueMs = long.MaxValue;
 
     public SpanWindow(WindowContext context) : base(context)
@@ -50,7 +50,7 @@ internal sealed class SpanWindow : TopicWindow
     public (long StartMs, long EndMs)? Oldest =>
         oldestEndMs < long.MaxValue && spans.Find(static span => span.ClosedMs is null) is { } span ? (span.StartMs, span.EndMs) : null;
 
-    /// <summary>The span that is to be corrected first, and when.</summary>
+    /// <summary>The span with the earliest pending correction, and the due time of that correction.</summary>
     public DueSpan? Correction =>
         correctionDueMs < long.MaxValue && spans.Find(span => span.CorrectionDueMs == correctionDueMs) is { } span
         ? new DueSpan(span.StartMs, span.EndMs, correctionDueMs)
@@ -100,7 +100,7 @@ internal sealed class SpanWindow : TopicWindow
             if (reason is { } why) (rejected ??= []).Add(new RejectedItem(i, why, items[i]));
         }
 
-        // Each item has been judged by the topic's own window, too.
+        // Discard the warnings, because the topic's own window has already reported them.
         if (Context.Times.HasWarnings) Context.Times.TakeWarnings();
         if (entries.Times.HasWarnings) entries.Times.TakeWarnings();
         if (changed) MarkChanged();
@@ -149,7 +149,7 @@ internal sealed class SpanWindow : TopicWindow
         FindNext();
     }
 
-    /// <summary>Drops what no late entry can correct any more; a station that has sent nothing for a day is forgotten.</summary>
+    /// <summary>Drops the spans whose correction period has ended. Resets the state of a station that has been idle for a day.</summary>
     public override bool Expire(long nowMs)
     {
         var dropped = spans.FindAll(span => span.CorrectionDueMs is null && span.ClosedMs + (Configuration.CorrectionMs ?? 0) < nowMs);
@@ -163,7 +163,7 @@ internal sealed class SpanWindow : TopicWindow
 
     private protected override void Save(StateWriter state)
     {
-        // Their windows write with the same writer.
+        // Save the spans' windows first, because they use the same writer.
         var saved = spans.ConvertAll(static span => span.Entries.Save());
         for (var index = spans.Count - 1; index >= 0; index--)
         {
@@ -210,13 +210,14 @@ internal sealed class SpanWindow : TopicWindow
 
     private Bucket? Find(long timeMs)
     {
-        // From the newest on: that is the one, as a rule.
+        // Search from the newest span, which is the usual match.
         for (var index = spans.Count - 1; index >= 0; index--)
             if (spans[index].StartMs <= timeMs) return timeMs < spans[index].EndMs ? spans[index] : null;
         return null;
     }
 
-    // The span of a time: that of the module's other topics, else what those beside it leave of its period. Null: it is over, and not corrected.
+    // Opens the span for a time, with the bounds that the module's other topics use, or else with the part of the period that adjacent spans leave free.
+    // Returns null if the span has closed and cannot be corrected.
     private Bucket? Open(long timeMs, NamedItems<TopicWindow> siblings)
     {
         var startMs = Context.Times.Clock.StartOfPeriod(timeMs, Configuration.LengthMs);
@@ -244,7 +245,7 @@ internal sealed class SpanWindow : TopicWindow
         }
 
         if (timeMs >= untilMs) return Add(Math.Max(startMs, untilMs), endMs);
-        // Nothing had come of it when it was over: that was no later than the next one was.
+        // The span had no entries when it closed. It closed no later than the next closed span, so it takes that span's closing time.
         return nextOver is null || timeMs < fromMs ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), default, nextOver.ClosedMs);
     }
 
@@ -282,7 +283,7 @@ internal sealed class SpanWindow : TopicWindow
         }
     }
 
-    // Null where the item has a time that cannot be read.
+    // Returns null if the item's time cannot be parsed.
     [SkipLocalsInit]
     private long? TimeOf(ReadOnlySpan<byte> item)
     {
@@ -306,10 +307,10 @@ internal sealed class SpanWindow : TopicWindow
         /// <summary>When the module was first called for this span, or null if the span is still open.</summary>
         public long? ClosedMs { get; set; }
 
-        /// <summary>When it is called again for what came later; null: nothing did.</summary>
+        /// <summary>When the module is called again for late entries, or null if there are none.</summary>
         public long? CorrectionDueMs { get; set; }
 
-        /// <summary>Calls so far.</summary>
+        /// <summary>The number of module calls for this span so far.</summary>
         public int Revision { get; set; }
 
         /// <summary>True if all entries are from warm records.</summary>

@@ -48,7 +48,7 @@ internal static class AlignedShape
             {
                 foreach (var (key, value) in values[series][entry])
                 {
-                    // That there is such a key is said, too.
+                    // The existence of a key is information too, even if its value is null.
                     saysMore |= !isSaid[key];
                     isSaid[key] = true;
                     if (JsonText.IsNull(value.Span)) continue;
@@ -64,7 +64,7 @@ internal static class AlignedShape
         return said;
     }
 
-    // Values by series, then entry, then key; keys are still being met while entries are read.
+    // Values are indexed by series, entry and key. The last level is a dictionary, because keys are discovered while the entries are read.
     private static (KeyTable Keys, Dictionary<int, ReadOnlyMemory<byte>>[][] Values, ReadOnlyMemory<byte>[] Times) Read(
         WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
@@ -75,7 +75,7 @@ internal static class AlignedShape
         return (keys, values, times);
     }
 
-    // Gives the entry's time.
+    // Returns the entry's time.
     private static ReadOnlyMemory<byte> Read(
         WindowPlan plan, ReadOnlyMemory<byte> item, int entry, KeyTable keys, Dictionary<int, ReadOnlyMemory<byte>>[][] values)
     {

@@ -22,7 +22,7 @@ internal static class ColumnsShape
             for (var field = 0; field < columns.Length; field++)
             {
                 var value = found[plan.Fields[field].Slot];
-                // The lists stay aligned: an element that lacks a member has a value too.
+                // An element that lacks the field still gets a value, so that the lists stay aligned.
                 columns[field].Value(value.IsPresent ? value.Of(element) : plan.Fields[field].Default ?? JsonText.Null);
             }
         }

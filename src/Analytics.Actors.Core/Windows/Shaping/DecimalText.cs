@@ -16,15 +16,15 @@ internal readonly struct DecimalText
     /// <summary>The destination space required per number, in bytes. The text is shorter, but the bytes after it may be overwritten.</summary>
     public const int BytesPerNumber = 32;
 
-    /// <summary>So many numbers are written at once.</summary>
+    /// <summary>The maximum count of numbers in one call of <see cref="Write"/>.</summary>
     public const int NumbersMax = 32;
 
     private const uint EightDigits = 100_000_000;
 
     private readonly int decimals;
 
-    // From five zeros behind the point on, numbers may be written with an exponent; with more than seven decimals a number of
-    // eight digits has none before the point. These are left to doubles.
+    // Smaller integers are formatted as doubles. A number with many leading zeros after the point may need an exponent, and with more than seven decimals
+    // an eight-digit integer has no digit before the point.
     private readonly uint smallest;
 
     public DecimalText(int decimals)
@@ -33,8 +33,8 @@ internal readonly struct DecimalText
         smallest = decimals > 7 ? EightDigits : decimals > 4 ? (uint)GridNumber.PowerOf(decimals - 4) : 0;
     }
 
-    /// <summary>Writes each integer / 10^decimals with a comma behind it, and returns how many bytes that are.</summary>
-    /// <param name="holes">Written in the place of <paramref name="hole"/>, one for each integer; empty: null is. A NaN is null too.</param>
+    /// <summary>Writes each integer / 10^decimals followed by a comma. Returns the number of bytes written.</summary>
+    /// <param name="holes">One fill value per integer, written where the integer equals <paramref name="hole"/>. An empty span or NaN writes null.</param>
     [SkipLocalsInit]
     public int Write(ReadOnlySpan<int> integers, int hole, ReadOnlySpan<double> holes, Span<byte> destination)
     {
@@ -56,7 +56,7 @@ internal readonly struct DecimalText
         return at;
     }
 
-    /// <summary>Zeros in front are left out, but for the one before the point; so are zeros at the end behind it.</summary>
+    /// <summary>Writes the digits without leading zeros, except for one before the point, and without trailing zeros after the point.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int WriteDigits(ulong digits, ref byte start)
     {
@@ -100,13 +100,13 @@ internal readonly struct DecimalText
     }
 
     /// <summary>
-    /// The digits of numbers below 10^8, the first in the lowest byte. All are worked out at once: in halves, quarters, eighths.
-    /// Of larger numbers it is nothing that makes sense.
+    /// Returns the decimal digits of numbers below 10^8, with the first digit in the lowest byte. The digits are computed in parallel by splitting each
+    /// number into halves, quarters and eighths. The result is undefined for larger numbers.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector256<ulong> Digits(Vector256<ulong> values)
     {
-        // x * 3518437209 >> 45 is x / 10,000 for 32 bits.
+        // For a 32-bit x, x * 3518437209 >> 45 equals x / 10,000.
         var thousands = (values * 3_518_437_209) >>> 45;
         var fours = thousands | ((values - (thousands * 10_000)) << 32);
         var hundreds = ((fours * 10_486) >>> 20) & Vector256.Create(0x0000_007F_0000_007FUL);

@@ -15,11 +15,11 @@ internal static class FieldsShape
     // Enough for a tariff with 48 positions and its other fields.
     private const int SlotsOnStack = 80;
 
-    /// <summary>Selected fields of all entries.</summary>
+    /// <summary>Returns the selected fields of all entries.</summary>
     public static InputFragment? Shape(WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
         var topic = plan.Topic;
-        // Whoever is called for a span of time gets lists, however many entries fell into it.
+        // A module that is called for an event-time window always receives lists, even for a single entry.
         var isList = (topic.Pad && topic.Window > 1) || topic.IsSpanContent;
         if (plan.Fields.Length == 0)
         {
@@ -30,7 +30,7 @@ internal static class FieldsShape
         return entries.Length == 1 && !isList ? ShapeOne(plan, entries[0].Item) : ShapeLists(plan, entries);
     }
 
-    /// <summary>All members of one entry.</summary>
+    /// <summary>Returns all fields of one entry.</summary>
     public static InputFragment? ShapeFlat(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         if (JsonFragment.TryParseKnown(item, plan.LastNames) is { } usual) return usual;
@@ -39,7 +39,7 @@ internal static class FieldsShape
         return fragment.Names.Count == 0 ? null : fragment;
     }
 
-    /// <summary>Selected fields of the newest entry, and its numbered members as one list.</summary>
+    /// <summary>Returns the selected fields of the newest entry, with its numbered fields as one list.</summary>
     public static InputFragment? ShapeTariff(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
         var tariff = plan.Topic.Tariff!;
@@ -48,7 +48,7 @@ internal static class FieldsShape
         AddFields(plan, item, found, ref members);
         var hasRun = false;
         foreach (var slot in plan.TariffSlots) hasRun |= found[slot].IsPresent;
-        // A payload without any tariff member tells nothing; one with some shows where the others are missing.
+        // A payload without any tariff field contributes nothing. If only some positions are present, the others become null.
         if (!hasRun && members.Count == 0) return null;
         if (tariff.Count == 0) return members.ToFragment();
         if (TariffPositions.Of(plan, item.Span) is { IsWholeDay: true, Highest: var count } && count != tariff.Count)
@@ -143,7 +143,7 @@ internal static class FieldsShape
     private static InputFragment? WithPadding(TopicConfiguration topic, JsonFragment? lists, int entries) =>
         lists is not null && topic.Pad ? new FilledFragment(lists, Math.Max(0, topic.Window - entries)) : lists;
 
-    /// <summary>Entries arrive in any order; where their times do not ascend, they count as equally far apart.</summary>
+    /// <summary>Returns the entry times, or an empty array if they are not ascending. The entries then count as evenly spaced.</summary>
     private static long[] Times(ReadOnlySpan<Entry> entries)
     {
         var times = new long[entries.Length];

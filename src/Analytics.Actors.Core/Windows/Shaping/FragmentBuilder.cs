@@ -7,7 +7,7 @@ internal struct FragmentBuilder(WindowPlan plan, int capacity)
     private readonly string[] usual = plan.LastNames;
     private ReadOnlyMemory<byte>[] values = new ReadOnlyMemory<byte>[capacity];
 
-    // Null as long as the names are the usual ones.
+    // Null while the added names match the plan's cached names.
     private List<string>? names;
 
     public int Count { get; private set; }
@@ -20,7 +20,7 @@ internal struct FragmentBuilder(WindowPlan plan, int capacity)
         values[Count++] = value;
     }
 
-    /// <summary>Null where there is no member.</summary>
+    /// <summary>Returns the fragment, or null if no field was added.</summary>
     public JsonFragment? ToFragment()
     {
         if (Count == 0) return null;

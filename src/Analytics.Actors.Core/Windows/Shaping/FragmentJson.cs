@@ -11,7 +11,7 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// </summary>
 internal static class FragmentJson
 {
-    /// <summary>The fragment's members, in their order, as one JSON object in UTF-8.</summary>
+    /// <summary>Serializes the fragment's fields, in order, as one UTF-8 JSON object.</summary>
     public static byte[] ToJsonObject(this InputFragment fragment)
     {
         using var json = new PooledBuffer();
@@ -22,7 +22,7 @@ internal static class FragmentJson
         return json.Add("}"u8).ToArray();
     }
 
-    /// <summary>The fragment, which may be null, with one member more.</summary>
+    /// <summary>Returns a copy of the fragment with one more field. The fragment may be null.</summary>
     internal static JsonFragment With(this InputFragment? fragment, string member, ReadOnlyMemory<byte> json) => new(
         [.. fragment?.Names ?? [], member], [.. fragment?.Names.Select(fragment.GetJson) ?? [], json]);
 

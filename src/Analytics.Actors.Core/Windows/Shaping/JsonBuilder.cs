@@ -15,7 +15,7 @@ internal sealed class JsonBuilder
 
     public JsonBuilder(int capacity = 256) => buffer.GetSpan(capacity);
 
-    /// <summary>A member name as it is written, with its quotes.</summary>
+    /// <summary>Encodes a field name as a quoted JSON string.</summary>
     public static byte[] Quote(string text) =>
         [(byte)'"', .. JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping).EncodedUtf8Bytes, (byte)'"'];
 
@@ -24,7 +24,7 @@ internal sealed class JsonBuilder
     public JsonBuilder EndList() => Close((byte)']');
     public JsonBuilder EndObject() => Close((byte)'}');
 
-    /// <param name="quotedName">See <see cref="Quote"/>.</param>
+    /// <param name="quotedName">A name that <see cref="Quote"/> returned.</param>
     public JsonBuilder Name(ReadOnlySpan<byte> quotedName)
     {
         Separate();

@@ -14,8 +14,8 @@ internal sealed class JsonFragment : InputFragment
     private readonly string[] names;
     private readonly ReadOnlyMemory<byte>[] values;
 
-    /// <param name="names">Each once.</param>
-    /// <param name="values">One JSON value per name; never changed after this.</param>
+    /// <param name="names">The distinct field names.</param>
+    /// <param name="values">One JSON value per name. The values must not be modified afterwards.</param>
     public JsonFragment(string[] names, ReadOnlyMemory<byte>[] values)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(values.Length, names.Length);
@@ -34,8 +34,8 @@ internal sealed class JsonFragment : InputFragment
     public override bool TryGetSeries(string name, out NumericSeries series) => SeriesParser.TryParse(GetJson(name).Span, out series);
 
     /// <summary>
-    /// Reads what <see cref="FragmentJson.ToJsonObject"/> wrote; the members stay slices of the given bytes. Throws
-    /// <see cref="FormatException"/> where the bytes are not one JSON object.
+    /// Parses the output of <see cref="FragmentJson.ToJsonObject"/>. The fields are slices of the given bytes. Throws <see cref="FormatException"/> if the
+    /// bytes are not a single JSON object.
     /// </summary>
     public static JsonFragment Parse(ReadOnlyMemory<byte> objectJson)
     {
@@ -67,7 +67,7 @@ internal sealed class JsonFragment : InputFragment
         return at > 0 && json[at..] is [(byte)'}'] ? new JsonFragment(names, values) : null;
     }
 
-    /// <summary>All members of an object; of a name written twice the last value counts.</summary>
+    /// <summary>Parses all fields of an object. If a name occurs twice, the last value wins.</summary>
     internal static bool TryParse(ReadOnlyMemory<byte> objectJson, out JsonFragment fragment)
     {
         fragment = null!;

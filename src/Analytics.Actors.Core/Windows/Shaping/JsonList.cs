@@ -9,10 +9,9 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// <summary>Counts and locates the elements of a JSON list that is known to be well-formed.</summary>
 internal static class JsonList
 {
-    /// <summary>How many there are.</summary>
     public static int Count(ReadOnlySpan<byte> list)
     {
-        // One more than the commas outside of texts, where no element is a list or an object itself and no text has escapes.
+        // The count is the number of commas outside strings plus one, provided that there are no nested lists, objects or escapes.
         var commas = 0;
         var inText = 0u;
         Span<byte> rest = stackalloc byte[Vector128<byte>.Count];
@@ -27,11 +26,11 @@ internal static class JsonList
             }
 
             var bytes = Vector128.Create(block);
-            // [ and { differ in one bit, and so do \ and |: a text with the latter is counted by the reader as well.
+            // Setting one bit maps [ to { and \ to |. A string that contains | therefore takes the slow path too.
             var folded = bytes | Vector128.Create((byte)0x20);
             if (Vector128.EqualsAny(folded, Vector128.Create((byte)'{')) || Vector128.EqualsAny(folded, Vector128.Create((byte)'|')))
                 return Elements(list).Count;
-            // Bits between quotes, the first one included: each is the sum of the quotes up to it.
+            // A prefix XOR of the quote bits sets the bits inside strings, including the opening quote.
             var texts = Vector128.Equals(bytes, Vector128.Create((byte)'"')).ExtractMostSignificantBits();
             texts ^= texts << 1;
             texts ^= texts << 2;
@@ -45,7 +44,7 @@ internal static class JsonList
         return commas > 0 || !list[1..^1].Trim(" \t\r\n"u8).IsEmpty ? commas + 1 : 0;
     }
 
-    /// <summary>Where the elements stand in <paramref name="list"/>; throws <see cref="JsonException"/> where it is no list after all.</summary>
+    /// <summary>Returns the positions of the elements in <paramref name="list"/>. Throws <see cref="JsonException"/> if the JSON is not a list.</summary>
     public static List<JsonSlice> Elements(ReadOnlySpan<byte> list)
     {
         var elements = new List<JsonSlice>();

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>Exposes the charging orders of a closed second as one input field. The JSON list is built on demand.</summary>
 /// <param name="names">An array with the field's name as its only element.</param>
-/// <param name="orders">See <see cref="OrderBuffer.Share"/>.</param>
+/// <param name="orders">The bytes that <see cref="OrderBuffer.Share"/> returned.</param>
 internal sealed class OrdersFragment(string[] names, ReadOnlyMemory<byte> orders) : InputFragment
 {
     public override IReadOnlyList<string> Names => names;
@@ -14,7 +14,7 @@ internal sealed class OrdersFragment(string[] names, ReadOnlyMemory<byte> orders
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
         if (name != names[0]) return default;
-        // Each order loses its tag and length, of at least two bytes, and gets a comma.
+        // The capacity is enough, because one comma replaces each order's tag and length, which take at least two bytes.
         var json = new ArrayBufferWriter<byte>(orders.Length + 2);
         WriteJson(name, json);
         return json.WrittenMemory;

@@ -53,11 +53,11 @@ internal static class ItemValidator
         device = found[plan.DeviceSlot];
     }
 
-    /// <summary>Checks one item.</summary>
-    /// <param name="item">Replaced where elements of its list had to be left out, or where it means something else than it says.</param>
-    /// <param name="rejected">Gets the elements left out.</param>
-    /// <param name="device">Where the code of its device is, in a topic that has devices.</param>
-    /// <param name="time">The item's own time; null without one.</param>
+    /// <summary>Checks one item, and falls back to lenient parsing.</summary>
+    /// <param name="item">Replaced if invalid list elements are removed, or if lenient parsing normalizes the item.</param>
+    /// <param name="rejected">Receives the removed elements.</param>
+    /// <param name="device">The position of the device code, if the topic has devices.</param>
+    /// <param name="time">The item's event time, or null if it has none.</param>
     public static Rejection? Check(
         WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
     {
@@ -70,7 +70,9 @@ internal static class ItemValidator
         return CheckStrict(context, ref item, index, ref rejected, out device, out time);
     }
 
-    /// <summary>An object that fields lie in may have come as text: then they are absent, and nothing is wrong with the item.</summary>
+    /// <summary>
+    /// Returns true if a nested object may have been sent as a JSON string. The strict check would accept such an item with the nested fields absent.
+    /// </summary>
     private static bool MayHoldText(WindowPlan plan, ReadOnlySpan<byte> item) => plan.HasNestedFields && item.IndexOf("\"{"u8) >= 0;
 
     /// <summary>Checks one item as written, without lenient parsing.</summary>
@@ -84,7 +86,7 @@ internal static class ItemValidator
         var kind = Kind(item.Span);
         if (shape == ShapeKind.Columns && plan.ColumnsSlot < 0)
         {
-            // The item is the list itself.
+            // The item itself is the list.
             if (kind != JsonTokenType.StartArray) return WindowPlan.WrongType("The item", kind, FieldType.List);
             return CheckElements(plan, ref item, new JsonSlice(0, item.Length, kind), index, ref rejected);
         }
@@ -117,7 +119,7 @@ internal static class ItemValidator
 
     public static readonly Rejection NotJson = new("not-json", "The item is not valid JSON.");
 
-    /// <summary>Reads an item's own time: what says that there is none is none, anything else must be a time.</summary>
+    /// <summary>Reads an item's event time. A placeholder for "no time" yields null. Any other value must be a valid timestamp.</summary>
     public static Rejection? ReadTime(ReadOnlySpan<byte> json, JsonSlice slice, out ParsedTime? time)
     {
         time = null;
@@ -170,7 +172,7 @@ internal static class ItemValidator
     public static Rejection WrongLength(string member, int found, int due) =>
         new("wrong-type", $"The list {member} has length {found}, but length {due} is expected (one value per key).");
 
-    /// <summary>Elements that cannot be used are rejected singly, and the item goes on without them.</summary>
+    /// <summary>Rejects invalid list elements individually and removes them from the item.</summary>
     private static Rejection? CheckElements(
         WindowPlan plan, ref ReadOnlyMemory<byte> item, JsonSlice list, int index, ref List<RejectedItem>? rejected)
     {
@@ -211,7 +213,7 @@ internal static class ItemValidator
         if (kept is null) return null;
         if (kept.Count == 0)
         {
-            // One dead letter says it all.
+            // If all elements are invalid, one dead letter for the whole item is enough.
             var reason = rejected![^1].Reason;
             rejected.RemoveRange(rejectedBefore, rejected.Count - rejectedBefore);
             return reason with { Detail = "No element of the list is valid. Last error: " + reason.Detail };

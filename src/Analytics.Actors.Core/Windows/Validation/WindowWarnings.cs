@@ -14,31 +14,31 @@ internal record struct WindowWarnings
 {
     public const string TooOldKind = "older-than-ttl", MissingSeriesKind = "no-series", ErasedKind = "erased";
 
-    /// <summary>Past the topic's ttl when they came: not kept.</summary>
+    /// <summary>The number of entries that were skipped because they had exceeded the topic's TTL on arrival.</summary>
     public int TooOld;
 
-    /// <summary>That ttl.</summary>
+    /// <summary>The TTL that the entries in <see cref="TooOld"/> exceeded.</summary>
     public long TtlMs;
 
-    /// <summary>Older than what is there, which they did not replace.</summary>
+    /// <summary>The number of entries that were skipped because they are older than the stored data.</summary>
     public int Outdated;
 
-    /// <summary>Of a time further ahead of the clock than one can be: it counted as now.</summary>
+    /// <summary>The number of entries whose time was too far in the future and was replaced by the current time.</summary>
     public int Ahead;
 
-    /// <summary>The time of the last one that was too old, outdated or ahead, ms since 1970 UTC.</summary>
+    /// <summary>The time of the last entry that was too old, outdated or ahead, in Unix milliseconds.</summary>
     public long OtherTimeMs;
 
-    /// <summary>Of the same time as another one of their record, which counts in their place.</summary>
+    /// <summary>The number of entries that were superseded by another entry of the same record with the same time.</summary>
     public int Repeated;
 
-    /// <summary>The time of the first of them as its clock showed it, ms since 1970-01-01 00:00.</summary>
+    /// <summary>The local time of the first repeated entry, in milliseconds since 1970-01-01 00:00.</summary>
     public long RepeatedMs;
 
     /// <summary>The probable cause of the repeated times, if there is evidence for one.</summary>
     public string? RepeatedHint;
 
-    /// <summary>Rows that name a key twice.</summary>
+    /// <summary>The number of rows that contain a key twice.</summary>
     public int SameKey;
 
     /// <summary>The suggested fix for duplicate keys. See <see cref="GridAdvice"/>.</summary>
@@ -53,13 +53,13 @@ internal record struct WindowWarnings
     /// <summary>The number of rows with values outside the allowed range. See <see cref="NumberRules"/>.</summary>
     public int OutOfRange;
 
-    /// <summary>Rows whose power looks as if it were in W where kW are due.</summary>
+    /// <summary>The number of rows whose power appears to be in W instead of kW.</summary>
     public int OtherUnit;
 
     /// <summary>The values that suggest another unit.</summary>
     public string? UnitHint;
 
-    /// <summary>Rows that follow each other faster than periods do: one of each period counts.</summary>
+    /// <summary>The number of rows that share a period with another row. Only one row per period is kept.</summary>
     public int Finer;
 
     /// <summary>The period of that grid.</summary>
@@ -71,7 +71,7 @@ internal record struct WindowWarnings
     /// <summary>The source path of a series that only grows. See <see cref="CounterDetector"/>.</summary>
     public string? ProbableCounter;
 
-    /// <summary>Items that took the place of another one and probably say only what changed: see <see cref="PartialUpdateCheck"/>.</summary>
+    /// <summary>The number of probably partial items that replaced a full item. See <see cref="PartialUpdateCheck"/>.</summary>
     public int Partial;
 
     /// <summary>The fields that were lost when a partial item replaced its predecessor.</summary>
@@ -86,10 +86,10 @@ internal record struct WindowWarnings
     /// <summary>How a tariff's positions differ from the declaration: see <see cref="TariffPositions"/>.</summary>
     public string? OtherPositions;
 
-    /// <summary>What a record has erased: see <see cref="OverwriteWarning"/>.</summary>
+    /// <summary>The data that a record has erased. See <see cref="OverwriteWarning"/>.</summary>
     public string? Erased;
 
-    /// <summary>Kafka's timestamp was in another unit than milliseconds, missing or too far ahead: the next best time was taken.</summary>
+    /// <summary>The number of records whose Kafka timestamp was missing, not in milliseconds, or too far ahead, so that a fallback was used.</summary>
     public int Timestamp;
 
     /// <summary>Counter readings that dropped or jumped once, that dropped for good, and that jumped beyond the series' <c>max</c> rate.</summary>
@@ -101,15 +101,15 @@ internal record struct WindowWarnings
     /// <summary>OCPP messages whose times were corrected because the charger's clock is wrong.</summary>
     public int WrongClock;
 
-    // Of these there is one at a time, and of notices there may be as many as records.
+    // The following counters are bytes to keep the struct small. Each is at most 1, and there may be one struct per record.
 
-    /// <summary>Naming a time zone for their station that nobody knows: the topic's clock counts.</summary>
+    /// <summary>The number of records with an unknown station time zone. The topic's time zone is used instead.</summary>
     public byte UnknownZone;
 
-    /// <summary>The first of a station that their key alone names.</summary>
+    /// <summary>The number of records that introduced a station identified only by the record key.</summary>
     public byte IdOfKey;
 
-    /// <summary>The first of a station whose id is a number with a fraction of zero, as text.</summary>
+    /// <summary>The number of records that introduced a station with a string id such as "1001.0".</summary>
     public byte IdAsFraction;
 
     /// <summary>Why a valid station event changed nothing.</summary>

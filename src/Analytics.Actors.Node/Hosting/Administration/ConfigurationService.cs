@@ -19,7 +19,7 @@ internal sealed record PlannedConfiguration(long Current, ConfigurationPlan? Pla
 {
     public bool IsRefused => Plan is null || Plan.Refused.Count > 0;
 
-    /// <summary>The text is the current version's, or says the same.</summary>
+    /// <summary>Whether the text is equivalent to the current version.</summary>
     public bool IsUnchanged => Plan is { Changes.Count: 0, Refused.Count: 0, Rerouted.Count: 0 };
 }
 
@@ -42,7 +42,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         var current = (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false))!;
         var (pipeline, problems) = versions.Check(text, "the file");
         if (pipeline is null || problems.Count > 0) return new PlannedConfiguration(current.Number, null, problems, []);
-        // One that this binary does not read any more cannot be compared with.
+        // This throws if this release cannot parse the current version, because a comparison is then impossible.
         var from = versions.Parse(current);
         var warnings = node.Modules.WithoutCode(pipeline)
             .Select(module => $"Module {module} has no code on {node.Options.NodeId} and would produce no results.").ToList();
@@ -69,7 +69,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         }
         catch (BrokerUnavailableException)
         {
-            // Health tells of them as soon as brokers do.
+            // The health report lists missing topics as soon as the brokers respond.
             return [];
         }
 
@@ -77,15 +77,15 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
             pipeline.SourceTopics.Where(topic => topic.OutputOf is null).Select(topic => topic.Name);
     }
 
-    /// <summary>Makes the text the next version, where the plan refuses nothing and nobody else did meanwhile.</summary>
-    /// <param name="expected">The version that the caller has looked at; null: whatever is current.</param>
+    /// <summary>Applies the text as the next version, unless the plan rejects it or another version was applied concurrently.</summary>
+    /// <param name="expected">The version that the caller has reviewed, or null to accept any current version.</param>
     public async Task<AppliedConfiguration> ApplyAsync(string text, long? expected, string by, string comment, CancellationToken cancellation)
     {
         var planned = await PlanAsync(text, cancellation).ConfigureAwait(false);
         if (expected is { } seen && seen != planned.Current) return new AppliedConfiguration(planned, null, planned.Current, []);
         if (planned.IsRefused || planned.IsUnchanged) return new AppliedConfiguration(planned, null, null, []);
         var pipeline = versions.Check(text, "the file").Pipeline!;
-        // Made before anything counts that needs them; one that is left behind by a refusal does no harm.
+        // Create the topics before the version that needs them takes effect. A topic that remains after a rejection is harmless.
         var from = versions.Parse((await store.ReadConfigurationAsync(planned.Current, cancellation).ConfigureAwait(false))!);
         var refused = await topics.CreateAsync(from, pipeline, cancellation).ConfigureAwait(false);
         if (refused.Count == 0) refused = await versions.PinReadersAsync(pipeline, cancellation).ConfigureAwait(false);
@@ -98,7 +98,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         var outcome = await store.ApplyConfigurationAsync(change, cancellation).ConfigureAwait(false);
         if (!outcome.Applied) return new AppliedConfiguration(planned, null, outcome.Current, []);
         node.Observer.ConfigurationApplied(outcome.Current, by, comment);
-        // It is applied: whatever fails from here on must not look as if it were not.
+        // The version is applied. A later failure must not make it appear otherwise.
         connections.Registrar.Report(
             new ClusterEvent("configuration", node.Options.NodeId, null, null, by,
                 $"version {outcome.Current} applied{(comment.Length > 0 ? $": {comment}" : "")}"));
@@ -115,7 +115,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         return [.. (await starts.ObserveAsync(added).ConfigureAwait(false)).Select(start => start.Value.ToRule(start.Key))];
     }
 
-    // From which offsets the version counts, where it can be told.
+    // Returns the offsets from which the version applies, or nothing if the store is unavailable.
     private async Task<IReadOnlyList<SourceRules>> ReroutedAsync(long version, CancellationToken cancellation)
     {
         try
@@ -129,7 +129,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         }
     }
 
-    /// <summary>The nodes that are there, each with the version that it runs; this one as it is now, others as they registered.</summary>
+    /// <summary>Returns the live nodes and the version that each runs. The value is current for this node, and as last registered for the others.</summary>
     public async Task<IReadOnlyList<NodeVersion>> NodesAsync(CancellationToken cancellation)
     {
         List<NodeVersion> nodes = [new(node.Options.NodeId, watch.RunningVersion)];

@@ -33,7 +33,7 @@ internal sealed class DeadLetterService : IDisposable
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    // One order after another: each may put a share into an outbox.
+    // Requests run one at a time, because each may add a chunk to an outbox.
     private readonly SemaphoreSlim ordering = new(1);
     private readonly string nodeId;
     private readonly int shardsEver;
@@ -59,7 +59,7 @@ internal sealed class DeadLetterService : IDisposable
     public ValueTask<IReadOnlyList<StoredDeadLetter>> ListAsync(DeadLetterFilter filter, DeadLetterId? after, int limit, CancellationToken cancellation) =>
         store.ListDeadLettersAsync(filter, after, limit, cancellation);
 
-    /// <summary>Null where it is not stored (any more).</summary>
+    /// <summary>Returns the dead letter, or null if it does not exist or has expired.</summary>
     public async ValueTask<StoredDeadLetter?> FindAsync(DeadLetterId id, CancellationToken cancellation) =>
         id.Shard.Value < shardsEver ? await store.FindDeadLetterAsync(id, cancellation).ConfigureAwait(false) : null;
 
@@ -84,8 +84,8 @@ internal sealed class DeadLetterService : IDisposable
         }
     }
 
-    // The number of dead letters that are read and sent together. The next chunk follows when this one has committed and the outbox has room. The
-    // dead letter of a handler holds a whole batch, so fewer of them are read at once.
+    // The number of dead letters that are read and sent together. The next chunk follows when this one has committed and the outbox has capacity. The dead
+    // letter of a handler holds a whole batch, so fewer of them are read at once.
     private int ChunkSize => settings.Value.Pipeline.Handlers.Any() ? 10 : 100;
 
     public void Dispose() => ordering.Dispose();
@@ -138,7 +138,7 @@ internal sealed class DeadLetterService : IDisposable
                 var above = 0L;
                 while (true)
                 {
-                    // The epoch first: what is read after it was seen is what this owner would know.
+                    // Read the epoch first, so that the rows that are read next match the state of that epoch's owner.
                     var epoch = await EpochAsync(shard).ConfigureAwait(false);
                     var left = order.Limit - done.Count;
                     var size = left > 0 ? Math.Min(left, desk.ChunkSize) : desk.ChunkSize;
@@ -146,7 +146,7 @@ internal sealed class DeadLetterService : IDisposable
                         .ConfigureAwait(false);
                     if (found.Count == 0) break;
                     above = found[^1].Id.Number;
-                    // What this very order has replayed may have failed again by now, and would do so up to the limit.
+                    // Skip dead letters that this request's own replays created. Otherwise it would replay them repeatedly up to the limit.
                     var closed = done.ToHashSet();
                     var letters = found.Where(letter => letter.Letter.ReplayOf is not { } before || !closed.Contains(before)).ToList();
                     if (letters.Count == 0) continue;
@@ -169,7 +169,9 @@ internal sealed class DeadLetterService : IDisposable
 
         private ShardId CloserOf(ShardId writer) => desk.settings.Value.DeadLetterOwnerOf(writer);
 
-        /// <summary>False where the shard did not do it in time: what follows of it must not overtake.</summary>
+        /// <summary>
+        /// Closes the dead letters. Returns false if the shard did not confirm in time, because the shard's later dead letters must not overtake these.
+        /// </summary>
         private async Task<bool> CloseAsync(ShardId shard, Epoch epoch, IReadOnlyList<StoredDeadLetter> found, CancellationToken cancellation)
         {
             List<DeadLetter> letters = [];
@@ -186,7 +188,7 @@ internal sealed class DeadLetterService : IDisposable
 
             if (letters.Count == 0) return true;
             desk.shards.Post(new DeadLettersRequested(CloserOf(shard), epoch, letters, order.State, order.By));
-            // All of them are closed by one checkpoint, so one of them tells of all.
+            // One checkpoint closes all of them, so polling one is sufficient.
             var begun = desk.time.GetTimestamp();
             while (await desk.store.FindDeadLetterAsync(letters[^1].Id!.Value, cancellation).ConfigureAwait(false) is { State: DeadLetterState.Open })
             {
@@ -211,7 +213,7 @@ internal sealed class DeadLetterService : IDisposable
             return true;
         }
 
-        /// <summary>The epoch in which this node runs the shard, once it has room for more; null where it does not run it, or has no room in time.</summary>
+        /// <summary>Waits until the shard has capacity and returns its epoch. Returns null if this node does not run the shard or the wait times out.</summary>
         private async Task<Epoch?> EpochAsync(ShardId writer)
         {
             var shard = CloserOf(writer);

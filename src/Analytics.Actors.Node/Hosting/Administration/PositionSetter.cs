@@ -16,9 +16,9 @@ internal sealed class PositionRefusedException(string message) : Exception(messa
 /// </summary>
 internal sealed class PositionSetter(CurrentSettings current, ICheckpointStore store, PositionLookup lookup, SourceOpener? opener, TimeProvider time)
 {
-    /// <param name="partition">Null: all of the topic.</param>
-    /// <param name="words">The place as it was written, for the record.</param>
-    /// <returns>The rows as they are stored now.</returns>
+    /// <param name="partition">The partition, or null for all partitions of the topic.</param>
+    /// <param name="words">The position as the user wrote it. It is stored in the gap reason.</param>
+    /// <returns>The updated rows.</returns>
     public async Task<IReadOnlyList<PartitionRow>> SetAsync(string topic, int? partition, StartPosition to, string words, string by)
     {
         var settings = current.Value;

@@ -12,7 +12,7 @@ internal readonly record struct StationReceipt(ShardId Shard, StationCommandOutc
 /// <summary>Pauses, resumes and forgets stations for operators. A command goes to the station's shard if this node owns that shard.</summary>
 internal sealed class StationService(NodeOptions options, ShardRouter shards, ICheckpointStore store, TimeProvider time)
 {
-    // A checkpoint may have to wait for a database that is away; the order stands, only nobody waits for its end.
+    // A checkpoint may wait for an unavailable database. After this limit the command remains in effect, but the caller stops waiting.
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
 
     public async Task<StationReceipt> ExecuteAsync(string station, StationCommand order, string by)

@@ -13,17 +13,17 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     private volatile IReadOnlyDictionary<string, IModule> all = new Dictionary<string, IModule>();
     private volatile PipelineConfiguration? pipeline;
 
-    /// <summary>By name, of the pipeline that was taken up last.</summary>
+    /// <summary>The modules of the most recently activated pipeline, by name.</summary>
     public IReadOnlyDictionary<string, IModule> All => all;
 
-    /// <summary>The node has the module's code.</summary>
+    /// <summary>Returns whether the node has the module's code.</summary>
     public bool IsInstalled(string module) => all.TryGetValue(module, out var code) ? code is not MissingModule : parts.Modules.ContainsKey(module);
 
-    /// <summary>Enabled modules that name no code and that the node has none for: they answer nothing.</summary>
+    /// <summary>Returns the enabled modules that declare no code and are not installed on the node. They produce no results.</summary>
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
         [.. of.Modules.Values.Where(module => module is { Enabled: true, Code: null } && !IsInstalled(module.Name)).Select(module => module.Name)];
 
-    /// <summary>Takes up a pipeline. Code that it names comes before what the node has under the same name.</summary>
+    /// <summary>Activates a pipeline. Code that the pipeline declares takes precedence over an installed module with the same name.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration next)
     {
         var found = (parts.ModulesOf?.Invoke(next) ?? parts.Modules)
@@ -36,8 +36,8 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
         return found;
     }
 
-    /// <summary>Looks whether the modules whose code a pipeline names can be loaded here.</summary>
-    /// <returns>Module, and why it cannot be.</returns>
+    /// <summary>Checks whether this node can load the code that a pipeline declares.</summary>
+    /// <returns>The modules that cannot be loaded, each with the reason.</returns>
     public async Task<IReadOnlyList<(string Module, string Problem)>> CheckAsync(string text, bool prepares)
     {
         if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return [];
@@ -50,13 +50,13 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
         return [.. await loader.CheckAsync(given, prepares && problems.Count == 0).ConfigureAwait(false), .. problems];
     }
 
-    /// <summary>Takes up the code of a module as its file has it now, for calls that begin from now on.</summary>
-    /// <returns>Why that cannot be done; null: it is.</returns>
+    /// <summary>Reloads a module's code from its file. Calls that start afterwards use the new code.</summary>
+    /// <returns>The reason for a failure, or null on success.</returns>
     public async Task<string?> ReloadAsync(string module, string by, ModulePool pool)
     {
         var problem = await loader.ReloadAsync(module).ConfigureAwait(false);
         logger.ModuleReloaded(module, by, problem is null ? "" : $" The reload failed, and the module is unchanged: {problem}");
-        // Of the pipeline that was taken up last: another one may be on its way.
+        // Use the most recently activated pipeline, because a configuration change may be in progress.
         if (problem is null) pool.Use(Use(pipeline!));
         return problem;
     }

@@ -16,7 +16,7 @@ internal sealed class BrokerProbe(PositionLookup lookup, string topic, TimeProvi
     private volatile bool isMissed;
     private Task running = Task.CompletedTask;
 
-    /// <summary>Since the last answer.</summary>
+    /// <summary>The time since the last response from a broker.</summary>
     public TimeSpan SilentFor => time.GetElapsedTime(Interlocked.Read(ref answeredAt));
 
     /// <summary>The time since the last response if the latest probe failed, or null if it succeeded.</summary>

@@ -15,7 +15,7 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     // The number of missed commits after which a cluster is considered gone.
     private const int MaxMissed = 3;
 
-    /// <summary>An interval that is longer would keep others waiting for a cluster that was killed.</summary>
+    /// <summary>The maximum refresh interval. With a longer interval, the claim of a killed cluster would block other clusters for too long.</summary>
     public static TimeSpan IntervalMax { get; } = TimeSpan.FromSeconds(15);
 
     public long GoneAfterMs => MaxMissed * EveryMs;
@@ -24,7 +24,7 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
 
     public override string ToString() => JsonSerializer.Serialize(this);
 
-    /// <summary>Null: somebody else's, who notes other things.</summary>
+    /// <summary>Parses offset metadata. Returns null if it is not a claim, for example because another application wrote it.</summary>
     public static GroupClaim? Parse(string text)
     {
         try
@@ -37,7 +37,7 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
         }
     }
 
-    /// <summary>The notes of clusters that run with other stores.</summary>
+    /// <summary>Returns the fresh claims of clusters that use a different store.</summary>
     public static async Task<IReadOnlyList<GroupClaim>> OthersAsync(
         PositionLookup lookup, IReadOnlyCollection<string> topics, Func<string, bool> isOurs, TimeProvider time)
     {

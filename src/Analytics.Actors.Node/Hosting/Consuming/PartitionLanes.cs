@@ -3,15 +3,15 @@ using Analytics.Actors.Core.Fetching;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>
-/// Spreads fetched partitions evenly over the lanes of <see cref="SourceConsumers"/>. Topics differ in traffic, so each topic is spread on its own. The
-/// partition number cannot choose the lane, because a node may fetch only every second or fourth partition. Not thread-safe.
+/// Spreads fetched partitions evenly over the channels of <see cref="SourceConsumers"/>. Topics differ in traffic, so each topic is spread on its own. The
+/// partition number cannot choose the channel, because a node may fetch only every second or fourth partition. Not thread-safe.
 /// </summary>
 internal sealed class PartitionLanes(int lanes)
 {
     private readonly Dictionary<(string Topic, FetchStream Stream), int[]> byTopic = [];
     private readonly int[] totals = new int[lanes];
 
-    /// <summary>Returns the lane for one more partition of a topic.</summary>
+    /// <summary>Returns the channel for one more partition of a topic.</summary>
     public int Add(string topic, FetchStream stream)
     {
         if (!byTopic.TryGetValue((topic, stream), out var counts)) byTopic.Add((topic, stream), counts = new int[lanes]);

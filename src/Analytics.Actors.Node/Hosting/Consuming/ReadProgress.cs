@@ -8,15 +8,15 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <summary>Reports the read positions and lag of a node's shards. It serves monitoring only and does not affect processing.</summary>
 internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consumers, SourceOpener? opener, Func<ShardSettings> settings)
 {
-    /// <summary>Of a node that has not started: it has read nothing.</summary>
+    /// <summary>The progress of a node that has not started and has read nothing.</summary>
     public static readonly ReadProgress None = new(null, null, null, () => throw new InvalidOperationException("The node has not started."));
 
     /// <summary>How long unread records have been waiting, as observed by <see cref="LagsAsync"/>.</summary>
     public WaitingRecords Waiting { get; } = new(TimeProvider.System);
 
     /// <summary>
-    /// How far the cluster has read source partitions, as this node has them to tell: each by the node of the shard that
-    /// <see cref="ShardSettings.ReporterOf"/> names. With the log's end, null where that is not known.
+    /// Returns the cluster's lowest position and the log end offset (null if unknown) of each source partition that this node reports. A node reports a
+    /// partition if it runs the shard that <see cref="ShardSettings.ReporterOf"/> returns.
     /// </summary>
     public async Task<IReadOnlyList<(TopicPartition Partition, long Next, long? End)>> SourcesAsync()
     {
@@ -36,7 +36,9 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
     /// <summary>Returns how many offsets of warm history follow this position.</summary>
     public long WarmAfter(TopicPartition partition, long next) => opener?.WarmAfter(partition, next) ?? 0;
 
-    /// <summary>How many records each shard of this node has still to pass in all that it reads, as far as the logs' ends are known.</summary>
+    /// <summary>
+    /// Returns the lag of each shard of this node, summed over the partitions that it reads. Partitions with an unknown log end offset count as 0.
+    /// </summary>
     public async Task<IReadOnlyDictionary<ShardId, long>> LagsAsync()
     {
         if (shards is null || consumers is null || opener is null) return new Dictionary<ShardId, long>();

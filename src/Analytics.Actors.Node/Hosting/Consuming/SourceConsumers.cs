@@ -10,8 +10,8 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>
-/// Manages the Kafka consumers of a node's source partitions. Partitions are spread over lanes, so that several threads fetch and split records. Each
-/// lane has up to three consumers, which are created on first use. The first fetches fresh records. Partitions with a backlog move to the second, so
+/// Manages the Kafka consumers of a node's source partitions. Partitions are spread over channels, so that several threads fetch and split records. Each
+/// channel has up to three consumers, which are created on first use. The first fetches fresh records. Partitions with a backlog move to the second, so
 /// that they do not delay the fresh records of other partitions. The third fetches records again for lagging shards.
 /// </summary>
 /// <param name="versions">Returns the settings by which a configuration version splits records. It must know every version that an opened partition
@@ -20,7 +20,7 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <param name="lost">Is called when a partition must be reopened.</param>
 /// <param name="schemas">Decodes schema registry formats, or is null if there is no registry. It is disposed with the consumers.</param>
 /// <param name="counts">Returns whether this node reports the fetch metrics of a partition.</param>
-/// <param name="lanes">The number of lanes; see <see cref="LanesFor"/>.</param>
+/// <param name="lanes">The number of channels; see <see cref="LanesFor"/>.</param>
 internal sealed class SourceConsumers(
     KafkaClientOptions options, string group, Func<long, ShardSettings> versions, Action<RunFetched> take, Action<TopicPartition> lost,
     Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors rights, ClientLog? log, SchemaDecoder? schemas = null, int lanes = 1)
@@ -31,10 +31,10 @@ internal sealed class SourceConsumers(
     // How long the first partitions wait for the partitions of shards that are still being taken over.
     private static readonly TimeSpan GatherLimit = TimeSpan.FromMilliseconds(250);
 
-    // Fetching and splitting take less than a third of a node's CPU time. More lanes would only add broker connections.
+    // Fetching and splitting take less than a third of a node's CPU time. More channels would only add broker connections.
     private const int ExecutorsPerLane = 2, LanesMax = 8;
 
-    // The lanes share the configured queue size, but none gets less than this.
+    // The channels share the configured queue size, but none gets less than this.
     private const int LaneKilobytesMin = 16 * 1024;
 
     private readonly Lock gate = new();
@@ -50,7 +50,7 @@ internal sealed class SourceConsumers(
     /// <summary>Faults when a consumer stops unexpectedly.</summary>
     public Task Completion => ended.Task;
 
-    /// <summary>Returns the number of lanes for a node with this many shard executors.</summary>
+    /// <summary>Returns the number of channels for a node with this many shard executors.</summary>
     public static int LanesFor(int executors) => Math.Min((executors + ExecutorsPerLane - 1) / ExecutorsPerLane, LanesMax);
 
     public void Read(ReadSource request)

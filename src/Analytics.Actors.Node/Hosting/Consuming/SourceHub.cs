@@ -55,7 +55,7 @@ internal sealed class SourceHub : IAsyncDisposable
         await Consumers.DisposeAsync().ConfigureAwait(false);
     }
 
-    // Each topic has its own lane in a mailbox, so a backlog in one topic does not delay another.
+    // Each topic has its own channel in a mailbox, so a backlog in one topic does not delay another.
     private static int LaneOf(RoutedRun run) => run.Partition.Topic.GetHashCode(StringComparison.Ordinal);
 
     // The consumer's thread waits while a mailbox is full. This bounds the memory when the executors are short of CPU time, and pauses no partition.

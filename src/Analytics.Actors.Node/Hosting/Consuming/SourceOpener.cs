@@ -39,7 +39,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     /// <summary>The reason that is reported for a partition whose broker is unavailable.</summary>
     public const string BrokerUnavailable = "The partition's broker is not responding; retrying.";
 
-    // After so many looks a partition that could not be opened is told of, and asked for less often.
+    // After this many failed polls, an unopened partition is reported and is retried less often.
     private const int QuickMisses = 25;
 
     // Topics rarely gain partitions, and the metadata of all topics can be large.
@@ -61,7 +61,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private readonly ConcurrentDictionary<TopicPartition, SourceOpening> openings = [];
     private readonly SemaphoreSlim polling = new(1, 1);
 
-    // Partitions to be opened, or opened anew. An order is taken out by its reference: one that came meanwhile stays.
+    // The partitions to open or reopen. A request is removed by its object reference, so a newer request for the same partition remains.
     private readonly ConcurrentDictionary<TopicPartition, object> unopened = [];
     private readonly ConcurrentDictionary<long, ShardSettings> known = [];
 
@@ -71,7 +71,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     // The starts of the topics that are missing or have a partition without a position.
     private Dictionary<string, TopicStart> starts = [];
 
-    // Topics that there were not at one of the looks, and whether there are by now.
+    // The topics that were missing at some poll, and whether each has been created since.
     private readonly ConcurrentDictionary<string, bool> awaited = [];
     private volatile IReadOnlyDictionary<string, SourceTopic> topics = new Dictionary<string, SourceTopic>();
     private volatile IReadOnlyDictionary<string, int> counts = new Dictionary<string, int>();
@@ -106,17 +106,17 @@ internal sealed class SourceOpener : IAsyncDisposable
     /// <summary>True once every partition is either open or has a stored start, from which it is read when it opens.</summary>
     public bool HasOpened => hasOpened;
 
-    /// <summary>Topics that there are not; each is read from its first record when it comes.</summary>
+    /// <summary>The source topics that do not exist. Each is read from its first record once it is created.</summary>
     public IReadOnlyList<string> Missing =>
         [.. awaited.Where(topic => !topic.Value && topics.ContainsKey(topic.Key)).Select(topic => topic.Key).Order(StringComparer.Ordinal)];
 
-    /// <summary>The partitions that are read.</summary>
+    /// <summary>The partitions that are open for reading.</summary>
     public IReadOnlyCollection<TopicPartition> Opened => [.. openings.Keys];
 
-    /// <summary>Where all shards of the cluster stand, as the store had them at the last look.</summary>
+    /// <summary>The stored positions of all shards in the cluster, as of the last poll.</summary>
     public IReadOnlyList<ShardPosition> Stored => stored;
 
-    /// <summary>What a version of the configuration takes records apart by; it is known for every version that an opening names.</summary>
+    /// <summary>Returns the settings by which a configuration version splits records. They are available for every version that an opening refers to.</summary>
     public ShardSettings SettingsOf(long version) => known[version];
 
     /// <summary>Returns how many offsets of warm history follow this position.</summary>
@@ -129,7 +129,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         running = Task.Run(RunAsync);
     }
 
-    /// <summary>From now on these topics are read, by the rules of this version too.</summary>
+    /// <summary>Replaces the source topics, and adds the routing rules of a configuration version.</summary>
     public void Use(ShardSettings newer, IReadOnlyList<SourceTopic> read)
     {
         settings = newer;
@@ -155,18 +155,18 @@ internal sealed class SourceOpener : IAsyncDisposable
         await running.ConfigureAwait(false);
         try
         {
-            // The group is free; nodes that go on take it again.
+            // Clear the group claim. Nodes that keep running claim the group again.
             if (committedAt is not null && MinOffsets() is { Count: > 0 } least) await lookup.CommitAsync(least, "").ConfigureAwait(false);
         }
         catch (BrokerUnavailableException)
         {
-            // Then it is free after a while.
+            // The claim expires on its own.
         }
     }
 
     private async Task RunAsync()
     {
-        // Looks in a row that left something unopened.
+        // The number of consecutive polls that failed or left a partition unopened.
         var misses = 0;
         for (var look = 0; !stopping.IsCancellationRequested; look++)
         {
@@ -183,18 +183,18 @@ internal sealed class SourceOpener : IAsyncDisposable
             }
             catch (Exception unavailable) when (unavailable is StoreUnavailableException or BrokerUnavailableException or OperationCanceledException)
             {
-                // Both tell of themselves elsewhere, and this is asked again.
+                // Store and broker outages are reported elsewhere. The next poll retries.
             }
             catch (Exception unfit)
             {
-                // Partitions that nobody opens would never be read: told, and tried again.
+                // An unopened partition is never read, so log the failure and retry.
                 observer.Warn($"Cannot open the source partitions; retrying. Cause: {unfit.Message}");
                 misses = Math.Max(misses, QuickMisses);
             }
 
             try
             {
-                // A node with another database that starts meanwhile must find this one in the group.
+                // Claim the group early, so that a starting node with a different database finds the claim.
                 var isUntold = committedAt is null && look < QuickMisses;
                 await wake.WaitAsync(misses is > 0 and < QuickMisses || isUntold ? RetryDelay : TimerAlignment.Until(Interval),
                     stopping.Token).ConfigureAwait(false);
@@ -296,9 +296,9 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         var ids = await lookup.TopicIdsAsync([.. ordered.Keys.Select(partition => partition.Topic).Distinct(StringComparer.Ordinal)]).ConfigureAwait(false);
         var partitions = ordered.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
-        // A topic had so many partitions when it was seen first.
+        // The partition count of each topic when it was first seen.
         var firstCounts = rows.Values.GroupBy(row => row.Partition.Topic).ToDictionary(known => known.Key, known => known.Min(row => row.PartitionCount));
-        // Also what the shards here have read since their last checkpoint: a log may have lost just that.
+        // Include the uncommitted positions of this node's shards, because the log may have lost exactly the records read since the last checkpoint.
         var read = await shards.SelectManyAsync(shard => shard.Positions.Values).WaitAsync(stopping.Token).ConfigureAwait(false);
         var positions = stored.Select(position => position.Position).Concat(read).ToLookup(position => position.Partition);
         var facts = partitions.ToDictionary(partition => partition, partition => new IncarnationFacts
@@ -311,7 +311,7 @@ internal sealed class SourceOpener : IAsyncDisposable
                     || starts.GetValueOrDefault(partition.Topic)?.Precedes(partition.Partition, ids[partition.Topic]) == true),
             Start = topics[partition.Topic].Start,
         });
-        // After the positions: no shard can be beyond what the log held then.
+        // Query the logs after the positions, so that no position is beyond the end of an intact log.
         var logs = await lookup.ReadAsync(facts.ToDictionary(fact => fact.Key, fact => SourceIncarnation.PositionToVerify(fact.Value)?.Next - 1))
             .ConfigureAwait(false);
         List<ResumePoint> places = [];
@@ -332,7 +332,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         var changed = places.Where(place => place.Row != place.Facts.Row).Select(place => place.Row).ToList();
         if (changed.Count > 0)
         {
-            // Somebody else may have changed a row meanwhile, an operator for one: then it is looked at anew.
+            // Another node or an operator may have changed a row in the meantime. That partition stays unopened and is resolved again.
             var answer = (await store.UpdateSourcesAsync(changed, stopping.Token).ConfigureAwait(false)).ToHashSet();
             places.RemoveAll(place => !answer.Contains(place.Row));
         }
@@ -386,14 +386,14 @@ internal sealed class SourceOpener : IAsyncDisposable
         }
     }
 
-    // Shards whose position retention has taken away go on where the topic's policy says, or wait for an operator.
+    // If retention has removed a shard's position, the shard resumes according to the topic's policy, or waits for an operator.
     private async Task<ResumePoint> KeepAsync(PartitionRow row, IncarnationFacts facts)
     {
         var least = SourceIncarnation.LowestOffset(facts, row);
         if (least >= facts.Log.Low) return new ResumePoint(row.IsStopped ? row with { GapFrom = -1, GapReason = "", GapAtMs = -1 } : row, facts);
         // Warm history reaches back to the oldest records, so retention may overtake the reader. No live record is lost, and the policy does not apply.
         if (facts.Log.Low <= row.WarmUntil) return new ResumePoint(row, facts, facts.Log.Low);
-        // Retention goes on while an operator's order is carried out: who has read nothing since then reads what is left.
+        // Retention may pass an offset that an operator has just set. A shard that has read nothing since then resumes at the log start offset.
         if (row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal) && least <= row.GapTo)
             return new ResumePoint(WithGap(row, row.GapFrom, facts.Log.Low, row.GapReason), facts, facts.Log.Low, GapReason.Operator);
         var reason = GapMessages.Explain(GapReason.Trimmed, facts.Log);
@@ -409,7 +409,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private async Task LoadVersionAsync(long version)
     {
         if (known.ContainsKey(version)) return;
-        // Version 0 is that of a store without any.
+        // Version 0 means that the store has no configuration version.
         var pipeline = version == 0 ? settings.Pipeline : await versions.ReadOldAsync(version, stopping.Token).ConfigureAwait(false)
             ?? throw new ConfigurationRefusedException(
                 $"Records were decoded with configuration version {version}, which is not in the store. The store may have been restored from a backup. "
@@ -417,7 +417,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         known[version] = settings with { Pipeline = pipeline, ConfigurationVersion = version };
     }
 
-    // One node of the cluster does it: that which runs the first shard.
+    // Only the node that runs shard 0 commits the offsets to the consumer group.
     private async Task CommitAsync()
     {
         if (committedAt is { } at && time.GetElapsedTime(at) < commitInterval) return;
@@ -431,7 +431,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     private List<PartitionOffset> MinOffsets()
     {
         var read = stored.Select(position => position.Position).ToLookup(position => (position.Partition, position.Incarnation), position => position.Next);
-        // Before the first checkpoint nothing is stored: then they stand where they begin.
+        // No position is stored before the first checkpoint, so the start offset is used.
         return [.. openings.Values.Select(opened =>
             new PartitionOffset(opened.Partition, read[(opened.Partition, opened.Incarnation)].DefaultIfEmpty(opened.Begin).Min()))];
     }

@@ -34,7 +34,7 @@ internal sealed class NodeObserver : IDisposable
     private readonly WarningLog warnings;
     private string? storeFailure;
 
-    // By module: the modules that it depends on, and their output topics.
+    // The dependencies of each module, with their output topics.
     private volatile Dictionary<string, IReadOnlyList<(string Module, string Topic)>> dependencies;
 
     public NodeObserver(ILogger logger, PipelineConfiguration pipeline, TimeProvider time, string node = "")
@@ -54,17 +54,17 @@ internal sealed class NodeObserver : IDisposable
         });
     }
 
-    /// <summary>Hears what the cluster should know of this node; set before the node starts.</summary>
+    /// <summary>The listener that publishes this node's cluster events. Set it before the node starts.</summary>
     public Action<ClusterEvent>? ClusterListener { get; set; }
 
-    /// <summary>The node runs another pipeline from now on.</summary>
+    /// <summary>Switches to the pipeline that the node runs from here on.</summary>
     public void Use(PipelineConfiguration pipeline) => dependencies = DependenciesOf(pipeline);
 
-    /// <summary>Somebody applied a version through this node.</summary>
+    /// <summary>Logs that a version was applied through this node.</summary>
     public void ConfigurationApplied(long version, string by, string comment) => logger.ConfigurationApplied(
         version, by, comment.Length == 0 ? "." : $": {comment}");
 
-    /// <summary>The node takes a version of the configuration over.</summary>
+    /// <summary>Logs that the node activates a configuration version.</summary>
     public void ConfigurationTakenOver(ConfigurationVersion version) => logger.ConfigurationTakenOver(
         version.Number, version.By, version.Comment.Length == 0 ? "." : $": {version.Comment}");
 
@@ -92,7 +92,7 @@ internal sealed class NodeObserver : IDisposable
     /// <summary>Why the last store operation failed; null if it succeeded.</summary>
     public string? StoreFailure => Volatile.Read(ref storeFailure);
 
-    /// <summary>The last failure of a loop; null while all run.</summary>
+    /// <summary>The last failure of a loop, or null while all loops run.</summary>
     public string? Failure { get; private set; }
 
     /// <summary>Handles shard events in order. The shard executors call this concurrently.</summary>
@@ -218,7 +218,7 @@ internal sealed class NodeObserver : IDisposable
         if (calls != default) LastHour.Add(nowMs, calls);
     }
 
-    /// <summary>An input goes to its module; a repeated attempt has the same input.</summary>
+    /// <summary>Records the input of a module call. A retry has the same input and is not counted again.</summary>
     public void CallBegins(ModuleCall call)
     {
         // The input of a batch handler has no topics, so it would distort the data quality metrics.
@@ -232,7 +232,7 @@ internal sealed class NodeObserver : IDisposable
         }
     }
 
-    /// <summary>One attempt has ended, or its time is up; on the pool's threads.</summary>
+    /// <summary>Records an attempt that has ended or timed out. It runs on the pool's threads.</summary>
     public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome) => Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
 
     public void Fetched(FetchedRange range)
@@ -247,7 +247,7 @@ internal sealed class NodeObserver : IDisposable
 
     public void SendBegins() => Sending.Begun();
 
-    /// <summary>A message has its outcome.</summary>
+    /// <summary>Records the delivery report of a message.</summary>
     public void SendEnded(string topic, TimeSpan elapsed, bool sent)
     {
         Sending.Ended(sent);
@@ -287,7 +287,7 @@ internal sealed class NodeObserver : IDisposable
         if (failure is not null) AddProblem("store", "", $"Cannot take over shard {shard}: {failure}");
     }
 
-    /// <summary>A shard is taken over and read, so long after its assignment.</summary>
+    /// <summary>Records a completed takeover and the time since the shard's assignment.</summary>
     public void ShardTakenOver(ShardId shard, TimeSpan took)
     {
         Metrics.ShardMoved("takeover", took.TotalSeconds);
@@ -295,8 +295,8 @@ internal sealed class NodeObserver : IDisposable
         ReportEvent("takenOver", shard, took, "");
     }
 
-    /// <param name="wasRunning">It had been taken over, and not only assigned.</param>
-    /// <param name="took">Since its revocation; null where it was not revoked.</param>
+    /// <param name="wasRunning">Whether the takeover had completed. False if the shard was only assigned.</param>
+    /// <param name="took">The time since the revocation, or null if the shard was not revoked.</param>
     public void ShardReleased(ReleaseShard release, bool wasRunning, TimeSpan? took)
     {
         var (shard, inOrder) = (release.Shard, release.IsGraceful);
@@ -335,9 +335,9 @@ internal sealed class NodeObserver : IDisposable
         logger.RecordMisplaced(text);
     }
 
-    /// <summary>A source partition was opened: it is read in this life, or shards of it wait for an operator.</summary>
-    /// <param name="before">The store's row before; null where nobody had read the partition.</param>
-    /// <param name="gap">Why it is read on elsewhere than where reading stood; null: it is not.</param>
+    /// <summary>Records that a source partition was opened. Either it is consumed in this incarnation, or its shards wait for an operator.</summary>
+    /// <param name="before">The previous row in the store, or null if the partition had never been read.</param>
+    /// <param name="gap">The reason why consumption resumes at a different offset, or null if it does not.</param>
     public void SourceOpened(SourceOpening opened, PartitionRow? before, PartitionRow row, bool isGrown, GapReason? gap)
     {
         var partition = opened.Partition;
@@ -358,7 +358,7 @@ internal sealed class NodeObserver : IDisposable
 
     public void Warming(TopicPartition partition, long next, long until) => logger.Warming(partition, next, until);
 
-    /// <summary>The partition is not read any more until somebody decides; told again, only the reason is kept up.</summary>
+    /// <summary>Records that a partition is stopped until an operator intervenes. A repeated call with the same reason is not logged again.</summary>
     public void PartitionStopped(TopicPartition partition, string reason)
     {
         var isKnown = Metrics.StoppedPartitions.GetValueOrDefault(partition) == reason;
@@ -368,13 +368,13 @@ internal sealed class NodeObserver : IDisposable
         logger.PartitionStopped(partition, reason);
     }
 
-    /// <summary>The partition is read (again), or is no longer this node's.</summary>
+    /// <summary>Clears the stopped state of a partition that is being consumed or that has left this node.</summary>
     public void PartitionRead(TopicPartition partition) => Metrics.PartitionStarted(partition);
 
-    /// <summary>Reading goes on elsewhere than where it stood.</summary>
+    /// <summary>Records that consumption resumes at a different offset.</summary>
     public void Gap(TopicPartition partition, long from, long to, GapReason reason, string text)
     {
-        // A recreated topic begins below the position: what is lost of the old one, nobody knows.
+        // A re-created topic starts below the old position, so the number of lost records is unknown.
         Metrics.GapSkipped(partition.Topic, reason, from < 0 ? 0 : Math.Max(0, to - from));
         AddProblem("gap", "", $"Partition {partition} resumes at offset {to} instead of {from}: {text}");
         ReportEvent("gap", null, null, $"{partition} resumes at offset {to} instead of {from}: {text}");

@@ -11,7 +11,7 @@ internal sealed class ReadRates(TimeProvider time)
     private readonly ConcurrentDictionary<TopicPartition, Meter> meters = new();
     private readonly long begun = time.GetTimestamp();
 
-    /// <summary>So many records of a partition have been fetched; the time of the last one, ms.</summary>
+    /// <summary>Records a number of fetched records and the timestamp of the last one in ms.</summary>
     public void Fetched(TopicPartition partition, int count, long lastTimestampMs)
     {
         var meter = meters.GetOrAdd(partition, static _ => new Meter());
@@ -23,7 +23,7 @@ internal sealed class ReadRates(TimeProvider time)
         }
     }
 
-    /// <summary>The last record's own time, ms (null: none was read by this process), and records a second.</summary>
+    /// <summary>Returns the last record's timestamp in ms and the records per second. The timestamp is null if this process has read no record.</summary>
     public (long? LastRecordMs, double PerSecond) Read(TopicPartition partition)
     {
         if (!meters.TryGetValue(partition, out var meter)) return (null, 0);
@@ -44,7 +44,7 @@ internal sealed class ReadRates(TimeProvider time)
         public long[] Counts { get; } = new long[Seconds];
         public long LastTimestampMs { get; set; }
 
-        /// <summary>The place of a second; those that have passed since the newest one begin anew.</summary>
+        /// <summary>Returns the slot of a second, and resets the slots of the seconds that have passed since the newest one.</summary>
         public int Of(long second)
         {
             for (var passed = Math.Max(newest + 1, second - Seconds + 1); passed <= second; passed++) Counts[passed % Seconds] = 0;

@@ -53,13 +53,16 @@ internal sealed class RecentActivity
         }
     }
 
-    /// <summary>Those steps in which something happened, the oldest first.</summary>
+    /// <summary>Returns the buckets that have activity, oldest first.</summary>
     public IReadOnlyList<ActivityBucket> Take(long nowMs)
     {
         lock (gate) return [.. steps.Where(step => step.StartMs > nowMs - (steps.Length * StepMs)).OrderBy(step => step.StartMs)];
     }
 
-    /// <summary>Since when no record has come, ms, where that is much longer than pauses of this hour were; null: it is not.</summary>
+    /// <summary>
+    /// Returns the time in ms since which no record has arrived, if this pause is much longer than the other pauses of the last hour. Returns null
+    /// otherwise.
+    /// </summary>
     public long? SilentSince(long nowMs)
     {
         var heard = Take(nowMs).Where(step => step.Records > 0).Select(step => step.StartMs + StepMs).ToList();
@@ -80,7 +83,7 @@ internal sealed class RecentActivity
 
     private static long Begin(long nowMs) => nowMs / StepMs;
 
-    // A clock that is set back goes on in the step of its time, which begins anew where another one has its place.
+    // If the clock is set back, counting continues in the bucket of that time. A slot that holds a different bucket is reset.
     private ref ActivityBucket At(long nowMs)
     {
         if (sinceMs == 0) sinceMs = nowMs;

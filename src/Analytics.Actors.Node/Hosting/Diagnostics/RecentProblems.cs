@@ -25,7 +25,7 @@ internal sealed class RecentProblems
         }
     }
 
-    /// <summary>The newest first, at most so many; and the counts since the start, by kind.</summary>
+    /// <summary>Returns the latest problems up to the limit, newest first, and the count per kind since startup.</summary>
     public (IReadOnlyList<Problem> Newest, IReadOnlyDictionary<string, long> Counts) Take(int limit)
     {
         lock (gate) return (kept.Reverse().Take(limit).ToList(), new SortedDictionary<string, long>(counts, StringComparer.Ordinal));

@@ -10,10 +10,10 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// <param name="RecordMs">The record's event time if that time caused the issue, or 0 otherwise.</param>
 internal sealed record StationIssue(string Station, string Origin, string Kind, DateTimeOffset At, string Text, long RecordMs)
 {
-    /// <summary>The kind of a record that could not be used.</summary>
+    /// <summary>The kind for a record that became a dead letter.</summary>
     public const string DeadLetter = "dead-letter";
 
-    /// <summary>The kind of a module's last call, where it failed.</summary>
+    /// <summary>The kind for a module whose last call failed.</summary>
     public const string Call = "call-error";
 }
 
@@ -22,7 +22,7 @@ internal sealed record StationIssue(string Station, string Origin, string Kind, 
 /// </summary>
 internal sealed class StationIssues(TimeProvider time)
 {
-    /// <summary>Of each kind, so that one that every record has hides no other.</summary>
+    /// <summary>The maximum number of issues per kind. The limit is per kind, so that a frequent kind cannot displace the others.</summary>
     public const int Kept = 4_096;
 
     // Issues expire, because the station may have moved to another node. An issue that recurs hourly stays visible.
@@ -55,7 +55,7 @@ internal sealed class StationIssues(TimeProvider time)
             alike.Known.TryUpdate((station, of), null, issue);
     }
 
-    /// <summary>Those of a station that are not over, the newest first.</summary>
+    /// <summary>Returns the unresolved issues of a station, newest first.</summary>
     public IReadOnlyList<StationIssue> Of(string station) => Find(trouble => trouble.Station == station);
 
     /// <summary>Returns the unresolved issues of all stations from the last two hours, grouped by kind, newest first.</summary>

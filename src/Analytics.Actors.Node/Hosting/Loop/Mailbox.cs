@@ -15,7 +15,7 @@ internal sealed class Mailbox<T>(long bytesMax)
     private readonly ManualResetEventSlim hasControl = new(false);
     private readonly ManualResetEventSlim hasRoom = new(true);
 
-    // The data of each lane, and the non-empty lanes in the order of their turns.
+    // The data of each channel, and the non-empty channels in round-robin order.
     private readonly Dictionary<int, Queue<(T Item, long Bytes)>> data = [];
     private readonly Queue<Queue<(T Item, long Bytes)>> turns = new();
     private int dataCount;
@@ -36,7 +36,7 @@ internal sealed class Mailbox<T>(long bytesMax)
     }
 
     /// <summary>Adds an item, even to a full mailbox. Returns false if the mailbox is closed.</summary>
-    /// <param name="lane">Data of one lane keeps its order; lanes take turns.</param>
+    /// <param name="lane">The data channel. Each channel preserves its order, and channels are served round-robin.</param>
     public bool Post(T item, long itemBytes = 0, int lane = 0)
     {
         lock (gate)
@@ -63,7 +63,7 @@ internal sealed class Mailbox<T>(long bytesMax)
     }
 
     /// <summary>Blocks until the mailbox is within its limit or closed.</summary>
-    /// <param name="lane">The wait also ends when this lane holds at most one item, so that the backlog of other lanes does not delay it.</param>
+    /// <param name="lane">The wait also ends when this channel holds at most one item, so that the backlog of other channels does not delay it.</param>
     public void WaitForRoom(int lane)
     {
         while (true)

@@ -18,7 +18,7 @@ internal sealed class ShardMoveTracker(NodeObserver observer, TimeProvider time)
     private readonly HashSet<ShardId> fenced = [];
     private readonly List<string> unfinished = [];
 
-    /// <summary>What was not finished of the shards that were released, one line each.</summary>
+    /// <summary>The unfinished work of released shards, one line per release.</summary>
     public IReadOnlyList<string> Unfinished
     {
         get
@@ -27,7 +27,7 @@ internal sealed class ShardMoveTracker(NodeObserver observer, TimeProvider time)
         }
     }
 
-    /// <summary>Another node has taken the shard since it was assigned.</summary>
+    /// <summary>Returns whether another node has taken over the shard since its assignment.</summary>
     public bool WasFenced(ShardId shard)
     {
         lock (gate) return fenced.Contains(shard);
@@ -51,7 +51,7 @@ internal sealed class ShardMoveTracker(NodeObserver observer, TimeProvider time)
         }
     }
 
-    /// <summary>A takeover begins, if it did not with the assignment: a shard that was fenced, or whose positions are checked.</summary>
+    /// <summary>Records the start of a takeover that no assignment triggered, such as after fencing or a position check.</summary>
     public void TakingOver(ShardId shard)
     {
         lock (gate)
@@ -61,7 +61,7 @@ internal sealed class ShardMoveTracker(NodeObserver observer, TimeProvider time)
         }
     }
 
-    /// <summary>The shard has been taken over.</summary>
+    /// <summary>Records that the takeover has completed.</summary>
     public void Begins(ShardId shard)
     {
         TimeSpan took;

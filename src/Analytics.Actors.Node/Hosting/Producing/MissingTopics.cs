@@ -15,7 +15,7 @@ internal sealed class MissingTopics(NodeObserver observer, ILogger logger, TimeP
     private volatile IReadOnlyDictionary<string, string> all = new Dictionary<string, string>();
     private long notedAt;
 
-    /// <summary>Each with why, and what to do.</summary>
+    /// <summary>The missing topics, each with the reason and the remedy.</summary>
     public IReadOnlyDictionary<string, string> All => all;
 
     /// <summary>Whether it is time to check for the topics again.</summary>

@@ -13,7 +13,7 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
     private const int DefaultBatchBytes = 1_000_000;
     private const int MinBatchBytes = 16 * 1024;
 
-    // Room for what the format adds to the messages of a batch.
+    // The allowance for the overhead of the record batch format.
     private const int OverheadBytes = 1024;
 
     private int batchBytes = DefaultBatchBytes;

@@ -22,10 +22,10 @@ internal sealed record FoundTopics(
 /// </summary>
 internal sealed class OutputTopics(string group, KafkaClientOptions kafka, ClientLog log)
 {
-    // Partitions of an output or dead-letter topic that is not there yet: an embedded broker makes no others when it is asked.
+    // The partition count of a new output or dead-letter topic. The embedded broker creates topics on request only with this count.
     private const int Partitions = MockCluster.DefaultPartitions;
 
-    /// <summary>Shards that run this pipeline write to the topic.</summary>
+    /// <summary>Returns whether shards that run this pipeline write to the topic.</summary>
     public bool IsWritten(string topic, PipelineConfiguration pipeline) => Written(pipeline).Contains(topic);
 
     /// <summary>Returns the output topics that have fewer replicas than a source topic.</summary>
@@ -36,14 +36,14 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
         return [.. Written(pipeline).Where(topic => copies.GetValueOrDefault(topic, read) < read).Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Makes the topics ready to which the pipeline writes, and looks up those that it reads.</summary>
-    /// <param name="known">How many partitions topics had before, as far as that is known.</param>
-    /// <param name="isAgain">Known topics are not made: whoever has deleted one may be about to make it anew.</param>
-    /// <exception cref="BrokerUnavailableException">The brokers do not answer.</exception>
+    /// <summary>Creates the missing output topics of the pipeline, and looks up its source topics.</summary>
+    /// <param name="known">The previous partition counts, where they are known.</param>
+    /// <param name="isAgain">If true, known topics are not created, because an operator who has deleted a topic may be about to re-create it.</param>
+    /// <exception cref="BrokerUnavailableException">The brokers do not respond.</exception>
     public async Task<FoundTopics> PrepareAsync(
         PipelineConfiguration pipeline, IReadOnlyDictionary<string, int> known, bool isAgain, CancellationToken cancellation)
     {
-        // Seldom needed: kept, its two clients would do nothing but wake their threads.
+        // The admin is rarely needed. If it were kept, its two idle clients would keep waking their threads.
         using var admin = new TopicAdmin(kafka, log);
         var counts = new Dictionary<string, int>(StringComparer.Ordinal);
         var missing = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -70,7 +70,7 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             }
             catch (Exception unmade) when (unmade is TopicException or BrokerUnavailableException)
             {
-                // The brokers answer: they have just said that it is not there.
+                // The brokers are reachable, because they have just reported that the topic does not exist.
                 missing[topic] = unmade.Message;
             }
         }
@@ -85,8 +85,8 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             missing) { IsEmbedded = await admin.IsEmbeddedAsync().ConfigureAwait(false) };
     }
 
-    /// <summary>What would become of the topics to which a pipeline writes and the one before it does not. Changes nothing.</summary>
-    /// <returns>Those that cannot be made, with what to do; and notes on those that will be.</returns>
+    /// <summary>Checks the output topics that a new pipeline adds, without changing anything.</summary>
+    /// <returns>The topics that cannot be created, each with the remedy, and notes about the topics that will be created.</returns>
     public Task<(IReadOnlyList<PlannedChange> Refused, IReadOnlyList<string> Notes)> PlanAsync(PipelineConfiguration from, PipelineConfiguration to) =>
         AskAsync(from, to, async (admin, topic) => await admin.WhyNotCreatedAsync(topic, Partitions).ConfigureAwait(false));
 
@@ -99,7 +99,7 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             return null;
         }).ConfigureAwait(false)).Refused;
 
-    // Topics that the current version writes to as well are left alone: one that is missing must not stand in the way of other changes.
+    // Skips the topics that the current version also writes to, because such a missing topic must not block other changes.
     private async Task<(IReadOnlyList<PlannedChange> Refused, IReadOnlyList<string> Notes)> AskAsync(
         PipelineConfiguration from, PipelineConfiguration to, Func<TopicAdmin, string, Task<string?>> whyNotAsync)
     {
@@ -122,7 +122,7 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
             }
             catch (BrokerUnavailableException away)
             {
-                // Then no shard works either, and what cannot be made afterwards holds up only its own outputs.
+                // No shard works without brokers either. If the topic cannot be created later, only its own outputs wait.
                 notes.Add($"Cannot check whether topic {topic} exists: {away.Message}");
             }
         }

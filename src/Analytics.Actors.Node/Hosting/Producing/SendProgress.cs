@@ -12,7 +12,7 @@ internal sealed class SendProgress(TimeProvider time)
     /// <summary>The number of messages without a delivery report.</summary>
     public long InFlight => Interlocked.Read(ref inFlight);
 
-    /// <summary>For how long messages have been under way without any coming through; zero while none is.</summary>
+    /// <summary>The time for which messages have been in flight without any acknowledgement. Zero if none is in flight.</summary>
     public TimeSpan StalledFor => InFlight > 0 ? time.GetElapsedTime(Interlocked.Read(ref progressAt)) : TimeSpan.Zero;
 
     internal void Begun()

@@ -21,15 +21,15 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
     public int InputBytesMax { get; private set; } = options.MaxRecordBytes;
 
     /// <summary>
-    /// The version that the store holds. At the first start of a group the given pipeline becomes version 1; afterwards a node
-    /// that was started with another file says so, and runs what is stored.
+    /// Returns the stored version. At the first start of a group, the given pipeline becomes version 1. Later, a node that starts with a different file
+    /// logs the difference and runs the stored version.
     /// </summary>
     public async Task<(ConfigurationVersion Version, PipelineConfiguration Pipeline)> BeginAsync(
         PipelineConfiguration file, DateTimeOffset now, ILogger logger, CancellationToken cancellation)
     {
         if (await store.ReadConfigurationAsync(null, cancellation).ConfigureAwait(false) is null)
         {
-            // Records of a group that ran before there were versions were routed by the rules that were pinned then.
+            // A group that predates configuration versions routed its records by the rules that were pinned at that time.
             Require(await store.PinRulesAsync(RoutingRules.Of(file, options.MaxRecordBytes), cancellation).ConfigureAwait(false));
             await store.ApplyConfigurationAsync(new ConfigurationChange(0, file.Text, options.NodeId, now.ToUnixTimeMilliseconds(), "first start", false),
                 cancellation).ConfigureAwait(false);
@@ -46,13 +46,13 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
         return (current, pipeline);
     }
 
-    /// <summary>Pins who reads the topics of a pipeline that is to run; returns the topics that others have read before, then nothing is pinned.</summary>
+    /// <summary>Pins which shards read the topics of a pipeline. Returns the topics that had different readers before, and pins nothing in that case.</summary>
     public async Task<IReadOnlyList<PlannedChange>> PinReadersAsync(PipelineConfiguration pipeline, CancellationToken cancellation) =>
         [.. (await store.PinRulesAsync([.. RoutingRules.Readers(pipeline)], cancellation).ConfigureAwait(false))
             .Select(rule => new PlannedChange(rule.Name, $"{rule.Stored} -> {rule.Given}", RoutingRules.KeyedChangeAdvice))];
 
     /// <summary>
-    /// A version by which records are only taken apart: whether this node could run it does not matter. Null where the store does not have it.
+    /// Reads a version that is used only to split records, so it need not be runnable on this node. Returns null if the store does not have it.
     /// </summary>
     public async Task<PipelineConfiguration?> ReadOldAsync(long number, CancellationToken cancellation)
     {
@@ -71,7 +71,7 @@ internal sealed class ConfigurationVersions(ICheckpointStore store, NodeOptions 
             : throw new ConfigurationRefusedException($"This node cannot run configuration version {version.Number}: {string.Join("; ", problems)}");
     }
 
-    /// <summary>A pipeline's text, checked against this node's own options too.</summary>
+    /// <summary>Parses a pipeline text and checks it against this node's options.</summary>
     public (PipelineConfiguration? Pipeline, IReadOnlyList<ConfigurationProblem> Problems) Check(string text, string name)
     {
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(text), name);

@@ -10,7 +10,7 @@ using Analytics.Actors.Node.Membership;
 namespace Analytics.Actors.Node.Hosting.Reconfiguration;
 
 /// <summary>
-/// Looks for new versions of the configuration, every two seconds and when a shard has met one, and hands them to the shards.
+/// Polls for new configuration versions and passes them to the shards. It polls every two seconds and whenever a shard encounters a new version.
 /// </summary>
 internal sealed class ConfigurationWatcher(
     ShardSettings first, ConfigurationVersions versions, ICheckpointStore store, ShardRouter shards, SettingsUpdater updater, NodeObserver observer)
@@ -29,7 +29,7 @@ internal sealed class ConfigurationWatcher(
     /// <summary>The configuration version that all shards of this node run.</summary>
     public long RunningVersion => Interlocked.Read(ref runs);
 
-    /// <summary>Why this node does not run the newest version; null where it does, or will in a moment.</summary>
+    /// <summary>The reason why this node does not run the newest version, or null if it does or is about to.</summary>
     public string? Problem => problem;
 
     public void Start() => running = Task.Run(RunAsync);
@@ -59,17 +59,17 @@ internal sealed class ConfigurationWatcher(
             }
             catch (OperationCanceledException)
             {
-                // Stopped, or the loops have ended.
+                // The watcher was stopped, or the loops have ended.
                 if (stopping.IsCancellationRequested) return;
             }
             catch (Exception unavailable) when (unavailable is StoreUnavailableException or BrokerUnavailableException)
             {
-                // Both tell of themselves elsewhere, and this is asked again.
+                // Both outages are reported elsewhere, and the next poll retries.
                 problem = $"Cannot read or prepare a newer configuration version; retrying. Cause: {unavailable.Message}";
             }
             catch (Exception unfit)
             {
-                // A topic that cannot be made, a module that cannot be built: told once, and tried again, because it may be mended.
+                // For example, a topic cannot be created or a module cannot be built. Log once and retry, because the cause may be fixed.
                 var why = $"Cannot activate a newer configuration version; retrying. Cause: {unfit.Message}";
                 if (why != problem) observer.Warn(why);
                 problem = why;
@@ -79,18 +79,18 @@ internal sealed class ConfigurationWatcher(
 
     private async Task PollAsync()
     {
-        // First: a newer version that cannot be taken over may stay for long, and outputs to a topic that is there again need not wait for it.
+        // Do this first. A newer version may remain blocked for a long time, and outputs to a restored topic need not wait for it.
         if (await updater.RefreshTopicsAsync(stopping.Token).ConfigureAwait(false) is { } refreshed)
             shards.Post(new ConfigurationChanged(current = refreshed));
         var stored = await store.ReadConfigurationAsync(null, stopping.Token).ConfigureAwait(false);
         string? refused = null;
         if (stored is not null && stored.Number > current.ConfigurationVersion) refused = await TakeOverAsync(stored).ConfigureAwait(false);
-        // It is looked at again and again, and told once.
+        // Every poll checks the version again, so log each reason only once.
         if (refused is not null && refused != problem) observer.Warn(refused);
         problem = refused;
     }
 
-    // Why it is not taken over; null where it is.
+    // Returns the reason why the version cannot be activated, or null on success.
     private async Task<string?> TakeOverAsync(ConfigurationVersion stored)
     {
         PipelineConfiguration pipeline;

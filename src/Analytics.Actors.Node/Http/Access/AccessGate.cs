@@ -22,14 +22,14 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
 {
     private readonly CorsPolicy? cors = access.Cors is { } origins ? PolicyOf(origins) : null;
 
-    /// <summary>Puts the gate into an application, behind what tells browsers which pages may ask: they want to know before anybody is known.</summary>
+    /// <summary>Adds the gate to an application after the CORS middleware, because browsers send preflight requests without credentials.</summary>
     public void Use(IApplicationBuilder application)
     {
         if (cors is not null) application.UseMiddleware<CorsMiddleware>(cors);
         application.Use(InvokeAsync);
     }
 
-    /// <summary>Answers a refusal, or calls what comes next with the <see cref="Caller"/> known.</summary>
+    /// <summary>Writes a rejection, or sets the <see cref="Caller"/> and calls the next middleware.</summary>
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         if (RightFor(context.GetEndpoint()) is not { } needed)
@@ -50,7 +50,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
             }
 
             if (verdict.Challenge.Length > 0) context.Response.Headers.WWWAuthenticate = verdict.Challenge;
-            // Whole seconds, and never too few.
+            // Retry-After is in whole seconds, rounded up.
             if (verdict.RetryAfter is { } delay)
                 context.Response.Headers.RetryAfter = Math.Max(1, Math.Ceiling(delay.TotalSeconds)).ToString("0", CultureInfo.InvariantCulture);
             await JsonResponses.Error(verdict.Status, verdict.Message).ExecuteAsync(context).ConfigureAwait(false);
@@ -62,7 +62,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
         }
         else if (!IsSafe(context.Request.Method) && context.GetEndpoint() is RouteEndpoint && !context.Request.HasJsonContentType() && !IsGrpc(context.Request))
         {
-            // A page of another site can send a form to a loopback address, but not this without being asked first.
+            // A cross-site page can post a form to a loopback address, but it cannot send JSON without a preflight request.
             await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, "The Content-Type must be application/json.").ExecuteAsync(context)
                 .ConfigureAwait(false);
         }
@@ -74,13 +74,13 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     }
 
     /// <summary>
-    /// Null: none. What is not there, and a method that is not possible, is told to those who may read; a route that says
-    /// nothing of its right is a mistake, and closed.
+    /// Returns the required access level, or null if none is required. Responses 404 and 405 require read access. A route that declares no level is a
+    /// mistake and requires administrative access.
     /// </summary>
     public static Right? RightFor(Endpoint? endpoint) =>
         endpoint?.Metadata.GetMetadata<RequiredRight>() is { } said ? said.Right : endpoint is RouteEndpoint ? Right.Admin : Right.Read;
 
-    // An answer of headers alone, with the status that clients of gRPC show.
+    // Writes a headers-only response with the status that gRPC clients display.
     private static void RefuseByGrpc(HttpResponse response, AccessDecision verdict)
     {
         response.ContentType = "application/grpc";
@@ -99,7 +99,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     private static bool IsSafe(string method) =>
         HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method) || HttpMethods.IsTrace(method);
 
-    // Nodes without a token of the cluster are known by the question alone; where nobody has to say who he is, that is enough.
+    // Without a cluster token, only the query identifies a request from another node. That is sufficient when authentication is disabled.
     private bool IsLimited(HttpContext context) =>
         context.GetEndpoint()?.Metadata.GetMetadata<DisableRateLimitingAttribute>() is null && !(access.IsOpen && context.Request.Query["scope"] == "node");
 
@@ -112,8 +112,8 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     }
 
     /// <summary>
-    /// Why a request may be the work of another site's page in a browser; null where it is not. A name that such a page gives to
-    /// this machine's address stands in Host; where it may not look, Origin names the page.
+    /// Returns the reason why a request may come from another site's page in a browser, or null if it does not. The Host header reveals DNS rebinding, and
+    /// the Origin header reveals a cross-origin request.
     /// </summary>
     private string? CrossSite(HttpContext context)
     {

@@ -62,7 +62,7 @@ internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger l
             {
                 if (body["by"] is JsonValue given && given.TryGetValue(out string? name)) by = name;
                 body.Remove("by");
-                // A whole pipeline, of which its versions tell more than its beginning would.
+                // A long value is a whole pipeline. The configuration versions describe it better than a truncated text would.
                 foreach (var (member, value) in body.ToList())
                 {
                     if (value is JsonValue && value.GetValueKind() == JsonValueKind.String && value.GetValue<string>() is { Length: > MaxFieldLength } words)
@@ -74,7 +74,7 @@ internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger l
         }
         catch (Exception wrong) when (wrong is JsonException or ArgumentException)
         {
-            // Whoever carries it out says what is wrong with it.
+            // The route handler reports the invalid body.
         }
 
         return (OneLine(by, 200), OneLine($"{context.Request.Method} {context.Request.Path}{context.Request.QueryString} {text}", MaxLineLength));

@@ -43,8 +43,8 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
     private readonly JwtAuthenticator? jwt = access.Jwt is { } options ? new JwtAuthenticator(options, logger) : null;
     private readonly PartitionedRateLimiter<(string Name, IPAddress? Address)>? limiter = access.RateLimit is { } rate ? Limiter(rate) : null;
 
-    /// <param name="needed">What the request asks for.</param>
-    /// <param name="isLimited">It counts among those that one caller may send in a second; a node's never does.</param>
+    /// <param name="needed">The access level that the request requires.</param>
+    /// <param name="isLimited">Whether the request counts toward the caller's rate limit. Requests from other nodes never count.</param>
     public async ValueTask<AccessDecision> DecideAsync(Credentials shown, Right needed, bool isLimited, CancellationToken cancellation)
     {
         var verdict = await EvaluateAsync(shown, needed, isLimited, cancellation).ConfigureAwait(false);
@@ -70,7 +70,7 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
         try
         {
             caller = access.IsOpen ? Caller.Anonymous : Identify(shown);
-            // What looks like none is not worth the work: three parts, joined by dots.
+            // Validate only a token that looks like a JWT, which has three dot-separated parts.
             if (caller is null && jwt is not null && shown.Authorization is [{ } header] && header.Count(c => c == '.') == 2)
                 (caller, challenge) = await jwt.IdentifyAsync(header, cancellation).ConfigureAwait(false);
         }
@@ -97,7 +97,7 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
         if (header.Count == 0) return access.Tls?.ClientCa is not null && shown.Certificate is { } certificate ? Identify(certificate, access.Tls) : null;
         var text = header.Count == 1 ? header[0] ?? "" : "";
         var isBearer = text.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase);
-        // Every token is compared, always, and by its hash: how long it takes tells nothing of how much was right.
+        // Always compare all tokens by their hashes, so that the timing reveals nothing about a partial match.
         var hash = AccessToken.HashOf(isBearer ? text[Bearer.Length..].Trim() : text);
         Caller? found = null;
         foreach (var token in access.Tokens)
@@ -110,7 +110,7 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
         return isBearer ? found : null;
     }
 
-    // The handshake has checked where it comes from.
+    // The TLS handshake has already validated the issuer.
     private static Caller? Identify(X509Certificate2 certificate, TlsOptions tls)
     {
         var names = certificate.SubjectName.EnumerateRelativeDistinguishedNames()
@@ -118,7 +118,7 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
         return names is [{ Length: > 0 } name] ? new Caller(name, tls.Clients.TryGetValue(name, out var right) ? right : null, false) : null;
     }
 
-    /// <summary>How long he has to wait; null: he may ask now. Who has no name is known by his address.</summary>
+    /// <summary>Returns how long the caller must wait, or null if the request is allowed. An anonymous caller is identified by IP address.</summary>
     private TimeSpan? Delay(Caller? caller, IPAddress? address)
     {
         if (limiter is null) return null;

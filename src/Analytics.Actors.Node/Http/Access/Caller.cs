@@ -23,13 +23,13 @@ internal sealed record Caller(string Name, Right? Right, bool IsPeer)
 
     public static readonly Caller Anonymous = new("", Configuration.Right.Admin, false);
 
-    /// <summary>Who a request comes from; anybody, before the gate has seen it.</summary>
+    /// <summary>Returns the caller of a request. The caller is anonymous until the access gate has run.</summary>
     public static Caller Of(HttpContext context) => context.Features.Get<Caller>() ?? Anonymous;
 
     /// <summary>The maximum length of the name that the caller supplies. A name forwarded by a peer also includes the authenticated name.</summary>
     public int MaxByLength => IsPeer ? MaxTextLength + MaxNameLength + " ()".Length : MaxTextLength;
 
-    /// <summary>The name that somebody gives himself, with the one that was proven; a peer has done that already.</summary>
+    /// <summary>Combines the name that the caller supplies with the authenticated name. A peer has already done this.</summary>
     public string Sign(string by) => Name.Length == 0 || IsPeer ? by : by.Length == 0 ? Name : $"{by} ({Name})";
 }
 

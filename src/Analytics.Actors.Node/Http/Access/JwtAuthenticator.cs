@@ -21,7 +21,7 @@ internal sealed class JwtAuthenticator : IDisposable
 {
     private const int MaxDescription = 200;
 
-    // An answer waits for the keys where there are none yet.
+    // A request waits this long for the keys if none have been loaded yet.
     private static readonly TimeSpan KeysLimit = TimeSpan.FromSeconds(5);
 
     private readonly JwtOptions options;
@@ -35,7 +35,7 @@ internal sealed class JwtAuthenticator : IDisposable
         var key = options.Key is { } secret ? JwtKey.Read(secret.Reveal(), out _) : null;
         keys = key is null ? new JwksReader(options.Issuer, logger) : null;
         var collection = new ServiceCollection();
-        // The handler logs every bad token, with which anybody could fill the log: what matters is told by whoever asks here.
+        // The handler logs every invalid token, which would let anyone flood the log. It gets no log provider, and the caller logs rejections.
         collection.AddLogging();
         collection.AddAuthentication().AddJwtBearer(bearer =>
         {
@@ -43,7 +43,7 @@ internal sealed class JwtAuthenticator : IDisposable
             bearer.TokenValidationParameters.ValidIssuer = options.Issuer;
             bearer.TokenValidationParameters.ValidAudience = options.Audience;
             bearer.TokenValidationParameters.IssuerSigningKey = key;
-            // A token names its algorithm itself: it must not choose one for which a public key is a secret.
+            // A token names its own algorithm. It must not be able to choose one that treats a public key as a shared secret.
             bearer.TokenValidationParameters.ValidAlgorithms = JwtKey.AlgorithmsOf(key);
             if (keys is not null)
                 bearer.ConfigurationManager = new ConfigurationManager<OpenIdConnectConfiguration>(options.Jwks!, keys, Retriever(options.Jwks!));
@@ -52,8 +52,8 @@ internal sealed class JwtAuthenticator : IDisposable
         services = collection.BuildServiceProvider();
     }
 
-    /// <summary>Who shows this header; where that is nobody, what WWW-Authenticate has to say.</summary>
-    /// <exception cref="RequestRefusedException">The issuer's keys have never been there, so that nobody can say.</exception>
+    /// <summary>Returns the caller that the header identifies. If authentication fails, it returns the WWW-Authenticate challenge instead.</summary>
+    /// <exception cref="RequestRefusedException">The issuer's keys have never been loaded, so the token cannot be verified.</exception>
     public async Task<(Caller? Caller, string Challenge)> IdentifyAsync(string authorization, CancellationToken cancellation)
     {
         await using var scope = services.CreateAsyncScope();
@@ -80,7 +80,7 @@ internal sealed class JwtAuthenticator : IDisposable
 
     private static string SubjectOf(ClaimsPrincipal principal) => principal.FindFirst("sub")?.Value ?? "";
 
-    // Orders are recorded under it.
+    // The audit log records commands under the subject.
     private static Task CheckSubject(TokenValidatedContext context)
     {
         var subject = SubjectOf(context.Principal!);
@@ -89,7 +89,7 @@ internal sealed class JwtAuthenticator : IDisposable
         return Task.CompletedTask;
     }
 
-    // It holds words of the token, which may be any; RFC 6750 says what may stand in a description.
+    // The description contains arbitrary text from the token. RFC 6750 restricts the allowed characters.
     private static Task Describe(JwtBearerChallengeContext context)
     {
         if (context.ErrorDescription is { } description)
@@ -103,10 +103,10 @@ internal sealed class JwtAuthenticator : IDisposable
         return values.Contains(options.AdminValue) ? Right.Admin : values.Contains(options.ReadValue) ? Right.Read : null;
     }
 
-    /// <summary>The values of a claim, or of a member of one that is an object, such as <c>realm_access.roles</c>.</summary>
+    /// <summary>Returns the values of a claim, or of a field in an object claim, such as <c>realm_access.roles</c>.</summary>
     private static IEnumerable<string> ValuesOf(ClaimsPrincipal principal, string name)
     {
-        // Names of claims may be addresses, with dots of their own.
+        // A claim name may be a URL that contains dots.
         var whole = principal.FindAll(name).Select(claim => claim.Value).ToList();
         var dot = name.IndexOf('.', StringComparison.Ordinal);
         return whole.Count > 0 || dot < 0 ? whole : principal.FindAll(name[..dot]).SelectMany(claim => Inside(claim.Value, name[(dot + 1)..].Split('.')));
@@ -140,7 +140,7 @@ internal sealed class JwtAuthenticator : IDisposable
     {
         private int isLogged;
 
-        /// <summary>Keys have been read at least once.</summary>
+        /// <summary>Whether keys have been loaded at least once.</summary>
         public bool HasAny { get; private set; }
 
         public async Task<OpenIdConnectConfiguration> GetConfigurationAsync(string address, IDocumentRetriever retriever, CancellationToken cancel)
@@ -157,7 +157,7 @@ internal sealed class JwtAuthenticator : IDisposable
             }
             catch (Exception failure) when (!cancel.IsCancellationRequested)
             {
-                // Once, until they can be read again: every request may try.
+                // Every request may retry, so log only once until the keys can be read again.
                 if (Interlocked.Exchange(ref isLogged, 1) == 0)
                     logger.JwtKeysUnavailable(address, failure.GetBaseException().Message);
                 throw;

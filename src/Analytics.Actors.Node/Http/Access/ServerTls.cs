@@ -12,7 +12,7 @@ internal sealed class ServerTls : IDisposable
     private readonly X509Certificate2Collection chain = [];
     private readonly X509Certificate2Collection? clientCas;
 
-    /// <exception cref="EndpointUnavailableException">A file cannot be read, or is none of that kind; the message names the key.</exception>
+    /// <exception cref="EndpointUnavailableException">A file is unreadable or has the wrong content. The message names the configuration key.</exception>
     public ServerTls(TlsOptions options)
     {
         certificate = Read("http.tls.certificate", $"{options.Certificate} with {options.Key}",
@@ -26,7 +26,7 @@ internal sealed class ServerTls : IDisposable
         https.ServerCertificate = certificate;
         https.ServerCertificateChain = chain;
         if (clientCas is null) return;
-        // Not required: a token does as well. One that is shown must be good, or there is no connection.
+        // A client certificate is optional, because a token is also accepted. An invalid certificate fails the handshake.
         https.ClientCertificateMode = ClientCertificateMode.AllowCertificate;
         https.OnAuthenticate = (_, handshake) => handshake.CertificateChainPolicy = TrustOnly(clientCas);
     }

@@ -10,9 +10,9 @@ internal static class CommandBody
 {
     private const int MaxLength = 200;
 
-    /// <summary>Reads a body; one that is no JSON, or has a member of another type, is refused in the same words.</summary>
-    /// <param name="must">What would be right, such as "must be {...}".</param>
-    /// <param name="read">Gets null where the body is no object; refuses what else is wrong.</param>
+    /// <summary>Reads a request body. Invalid JSON and a field of the wrong type are rejected with the same message.</summary>
+    /// <param name="must">A description of the valid body, such as "must be {...}".</param>
+    /// <param name="read">Parses and validates the body. It receives null if the body is not an object.</param>
     public static async Task<T> ReadAsync<T>(HttpRequest request, string must, Func<JsonObject?, T> read)
     {
         try
@@ -35,9 +35,9 @@ internal static class CommandBody
 
     public static RequestRefusedException Refused(string message) => new(StatusCodes.Status400BadRequest, message);
 
-    /// <summary>An order about one thing.</summary>
-    /// <param name="name">The member that names the thing, such as id.</param>
-    /// <returns>What is meant, and by whom, with the name that he has proven.</returns>
+    /// <summary>Reads a command that has a single target.</summary>
+    /// <param name="name">The field that names the target, such as id.</param>
+    /// <returns>The target and the author, including the authenticated name.</returns>
     public static Task<(string What, string By)> ReadAsync(HttpRequest request, string name)
     {
         var must = $$"""The request body must be {"{{name}}": TEXT, "by": USER}""";

@@ -27,7 +27,7 @@ internal static class ConfigurationApi
         {
             var order = await ReadAsync(request);
             var planned = await Service(admin).PlanAsync(order.Text, request.HttpContext.RequestAborted);
-            // Loading code runs it: who may only read gets the plan without that.
+            // Loading code executes it, so a read-only caller gets the plan without the code check.
             var mayLoad = Caller.Of(request.HttpContext).Right == Right.Admin;
             return Plan(mayLoad ? await CheckCodeAsync(node, peers, order.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
         })).Needs(Right.Read);
@@ -45,7 +45,7 @@ internal static class ConfigurationApi
             Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text, request.Query["prepare"] == "true"))).Needs(Right.Admin);
     }
 
-    // What every node would say of the code that the pipeline names: a version that one of them cannot run is none.
+    // Asks every shard node to check the pipeline's code. A version is rejected if any node cannot run it.
     private static async Task<PlannedConfiguration> CheckCodeAsync(
         IModuleAccess node, NodePeers peers, string text, PlannedConfiguration planned, bool prepares, CancellationToken cancellation)
     {

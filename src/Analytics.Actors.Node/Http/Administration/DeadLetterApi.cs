@@ -85,7 +85,7 @@ internal static class DeadLetterApi
 
         if (body["limit"] is { } most && !(most is JsonValue number && number.TryGetValue(out limit) && limit is >= 1 and <= JsonResponses.MaxItems))
             throw CommandBody.Refused($"limit: must be a number from 1 to {JsonResponses.MaxItems}");
-        // An order that has begun is carried out, whether or not somebody still waits for the answer.
+        // A command that has started runs to completion, even if the client disconnects.
         by = Caller.Of(request.HttpContext).Sign(by);
         DeadLetterForward? forward = ClusterRoutes.IsForNode(request) ? null : (owner, order) => ForwardAsync(peers, request.Path, owner, order);
         var receipt = await Service(node).ExecuteAsync(new DeadLetterRequest(state, ids, filter, limit, by), forward, CancellationToken.None);
@@ -130,7 +130,7 @@ internal static class DeadLetterApi
     {
         if (given(name) is not { } text) return null;
         if (text.Length is 0 or > MaxTextLength) throw CommandBody.Refused($"{name}: must be 1 to {MaxTextLength} characters");
-        // Half a surrogate pair is no text of any letter; only a station's id may have control characters.
+        // No dead letter contains an unpaired surrogate. Only a station id may contain control characters.
         var isText = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text && (name == "station" || !text.Any(char.IsControl));
         return isText ? text : throw CommandBody.Refused($"{name}: contains invalid characters");
     }

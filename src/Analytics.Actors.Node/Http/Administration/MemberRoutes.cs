@@ -15,7 +15,7 @@ internal sealed class MemberRoutes(IClusterAccess node, NodePeers peers)
 {
     private const string Root = "/api/v1/cluster";
 
-    // The node answers at once; what becomes of it takes longer, and is told by its events.
+    // The node responds immediately. Leaving takes longer, and the cluster events report its progress.
     private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(5);
 
     public void Map(IEndpointRouteBuilder routes)
@@ -52,7 +52,7 @@ internal sealed class MemberRoutes(IClusterAccess node, NodePeers peers)
         var isKnown = Rows().Any(row => row.Entry.Node == name)
             || (await node.Cluster!.Store.ReadOwnersAsync(CancellationToken.None)).Any(owner => owner.Owner == name);
         if (!isKnown) return Unknown(name);
-        // An order that has begun is carried out, whether or not somebody still waits for the answer.
+        // A command that has started runs to completion, even if the client disconnects.
         var fenced = await node.DownAsync(name, by, CancellationToken.None);
         return JsonResponses.Json(
             new JsonObject { ["node"] = name, ["by"] = by, ["shards"] = new JsonArray([.. fenced.Select(shard => (JsonNode)shard.Value)]) });

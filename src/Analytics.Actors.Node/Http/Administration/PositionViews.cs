@@ -9,7 +9,7 @@ namespace Analytics.Actors.Node.Http.Administration;
 /// <summary>Builds the JSON responses about source positions, lag and offset gaps.</summary>
 internal static class PositionViews
 {
-    /// <summary>Source partitions that this node reads, or would, were they not stopped.</summary>
+    /// <summary>Lists the source partitions that this node reads, including the stopped ones.</summary>
     public static JsonArray Sources(
         IShardAccess node, IReadOnlyList<(TopicPartition Partition, long Next, long? End)> read, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
     {
@@ -33,8 +33,8 @@ internal static class PositionViews
     }
 
     /// <summary>
-    /// Every partition that is read anywhere: of this node's as they are now, of the others as the store has them, which may
-    /// be a second or so old. Of logs of other nodes' shards only those with a gap or a position that was set.
+    /// Lists every partition that any node reads. This node's positions are current. The others come from the store and may be about a second old. The logs
+    /// of other nodes' shards are listed only if they have a gap or a position that was set.
     /// </summary>
     public static JsonArray Positions(
         IShardAccess node, IReadOnlyList<(TopicPartition Partition, long Next, long? End)> sources, IReadOnlyDictionary<TopicPartition, PartitionRow> rows,
@@ -67,7 +67,7 @@ internal static class PositionViews
         }
     }
 
-    /// <summary>The source partitions of all nodes; those that no node told of as the store has them.</summary>
+    /// <summary>Lists the source partitions of all nodes. Partitions that no node reported come from the store.</summary>
     public static JsonArray WithStored(IShardAccess node, ClusterResponses picture, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
     {
         var told = ClusterMerge.List(picture);
@@ -90,7 +90,7 @@ internal static class PositionViews
         return ClusterMerge.Order(lines, "topic", "partition");
     }
 
-    /// <summary>Each partition once: from the node that reads it, else as the store has it.</summary>
+    /// <summary>Lists each partition once, as reported by the node that reads it, or otherwise from the store.</summary>
     public static JsonArray Merged(ClusterResponses picture, int limit)
     {
         var told = ClusterMerge.List(picture);
@@ -101,7 +101,7 @@ internal static class PositionViews
         return ClusterMerge.First(ClusterMerge.Order(lines, "topic", "partition"), limit);
     }
 
-    /// <summary>What a set of positions did.</summary>
+    /// <summary>Describes the result of setting positions.</summary>
     public static JsonArray Set(IReadOnlyList<PartitionRow> rows) => new(
     [
         .. rows.OrderBy(row => row.Partition).Select(row => (JsonNode)new JsonObject
@@ -124,7 +124,7 @@ internal static class PositionViews
             .Select(partition => (partition, Math.Max(0, rows.GetValueOrDefault(partition)?.GapFrom ?? 0), (long?)null)));
     }
 
-    // The shard that reads the partition; null where all do.
+    // Returns the shard that reads the partition, or null if all shards read it.
     private static int? ShardOf(IShardAccess node, TopicPartition partition) => node.ShardSettings?.ReaderOf(partition)?.Value;
 
     private static long? Lag(long next, long? end) => end is { } known ? Math.Max(0, known - next) : null;

@@ -33,7 +33,7 @@ internal static class EngineRoutes
         application.Use((context, next) => GrpcReadErrors.ExplainAsync(context, next, node.Options.MaxRecordBytes));
         application.MapGrpcService<EngineService>().Needs(Right.Read);
         application.MapGrpcReflectionService().Needs(Right.Read);
-        // As /health/ready: for load balancers.
+        // Like /health/ready, this serves load balancers.
         application.MapGrpcHealthChecksService().AllowAnyone();
         application.MapGet("/health", async () => NodeHealth.Respond(await health.DescribeAsync().ConfigureAwait(false))).Needs(Right.Read);
         health.MapStatus(application);

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Node.Http.Engine;
 /// <summary>Implements the gRPC service in <c>analytics_engine.proto</c>. The caller's deadline and cancellation propagate to the module.</summary>
 internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, ModuleInvoker analyst) : AnalyticsEngine.AnalyticsEngineBase
 {
-    // Of one batch; the rest of the places is for others.
+    // The concurrency limit of one batch. The remaining slots stay available to other callers.
     private int BatchCalls => Math.Max(1, analyst.CallsMax / 2);
 
     public override async Task<HealthCheckResponse> HealthCheck(HealthCheckRequest request, ServerCallContext context)

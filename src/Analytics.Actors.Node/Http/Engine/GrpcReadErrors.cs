@@ -21,7 +21,7 @@ internal static class GrpcReadErrors
     {
         await next(context).ConfigureAwait(false);
         if (context.Items.ContainsKey(IsRead) || !context.Request.Path.StartsWithSegments("/analytics.AnalyticsEngine", StringComparison.Ordinal)) return;
-        // An answer without a message has its status among the headers.
+        // A response without a message carries its status in the headers instead of the trailers.
         var told = context.Response.HasStarted ? context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers : context.Response.Headers;
         if (told is null || told.IsReadOnly) return;
         if (told[StatusHeader] == Text(StatusCode.ResourceExhausted))

@@ -24,9 +24,10 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
 
     public int CallsMax => callsMax;
 
-    /// <param name="data">A JSON object in UTF-8; null: what the windows hold.</param>
-    /// <param name="traceParent">The caller's trace context, as it came; null: none.</param>
-    /// <exception cref="RequestRefusedException">There is no such module or station, the data are no object, or too many calls run.</exception>
+    /// <param name="data">A JSON object in UTF-8, or null to use the station's windows.</param>
+    /// <param name="traceParent">The caller's unmodified trace context, or null if there is none.</param>
+    /// <exception cref="RequestRefusedException">The module or station does not exist, the data is not an object, or too many calls are
+    /// running.</exception>
     public async Task<(CallOutcome Outcome, TimeSpan Took)> CallAsync(
         string module, string station, byte[]? data, string? traceParent, CancellationToken cancellation)
     {
@@ -43,7 +44,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             var begun = Stopwatch.GetTimestamp();
             var order = new ModuleCall(default, configured, input) { TraceParents = traceParent is null ? [] : [traceParent] };
             using var activity = code is Workers.PythonModule ? null : Traces.BeginCall(order);
-            // Code that blocks does so on a thread of its own: those of the pool keep the node in its cluster.
+            // Module code may block, so it runs on a dedicated thread. The node needs the thread pool to stay in its cluster.
             call = code is Workers.PythonModule python
                 ? python.CallAsync(order, limit.Token).AsTask()
                 : Task.Factory.StartNew(
@@ -72,7 +73,7 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
         }
         finally
         {
-            // Code that does not heed its time keeps its place until it returns.
+            // Code that ignores its timeout keeps its slot until it returns.
             if (call is null or { IsCompleted: true }) slots.Release();
             else _ = call.ContinueWith(_ => slots.Release(), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         }

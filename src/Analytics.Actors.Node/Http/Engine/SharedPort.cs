@@ -14,15 +14,15 @@ namespace Analytics.Actors.Node.Http.Engine;
 /// </summary>
 internal sealed class SharedPort : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
-    // With which every HTTP/2 connection begins, and no HTTP/1 request.
+    // Every HTTP/2 connection starts with these bytes, and no HTTP/1 request does.
     private static readonly byte[] Preface = "PRI * HTTP/2.0"u8.ToArray();
 
     private readonly Channel<ConnectionContext> handedOver = Channel.CreateUnbounded<ConnectionContext>();
 
-    /// <summary>The second endpoint.</summary>
+    /// <summary>The in-process endpoint for HTTP/2.</summary>
     public EndPoint Inside { get; } = new InsideEndPoint();
 
-    /// <summary>Makes the port speak both.</summary>
+    /// <summary>Configures the port to serve both protocols.</summary>
     public void Use(ListenOptions port)
     {
         port.Protocols = HttpProtocols.Http1;
@@ -45,7 +45,7 @@ internal sealed class SharedPort : IConnectionListenerFactory, IConnectionListen
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
         ValueTask.FromResult<IConnectionListener>(new Listener(endpoint, handedOver));
 
-    // What was looked at is read again by whoever goes on.
+    // The inspected bytes are not consumed, so the next handler reads them again.
     private static async Task<bool> IsHttp2Async(PipeReader input)
     {
         while (true)
@@ -94,7 +94,7 @@ internal sealed class SharedPort : IConnectionListenerFactory, IConnectionListen
     {
         private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Ends when the second endpoint is done with it.</summary>
+        /// <summary>A task that completes when the HTTP/2 endpoint disposes the connection.</summary>
         public Task Ended => ended.Task;
 
         public override string ConnectionId { get => connection.ConnectionId; set => connection.ConnectionId = value; }

@@ -26,7 +26,7 @@ internal static class ClusterViews
         }),
     };
 
-    /// <summary>All nodes as their rows say, with the shards of those that answered.</summary>
+    /// <summary>Lists all nodes from their stored rows, with the shards of the nodes that responded.</summary>
     public static JsonObject Merged(ClusterResponses picture, IReadOnlyList<NodeRow> rows)
     {
         var cluster = picture.Received[0].Body.AsObject();
@@ -50,7 +50,7 @@ internal static class ClusterViews
         return cluster;
     }
 
-    /// <summary>The shards of all nodes; of those that no node told of, who took them over last.</summary>
+    /// <summary>Lists the shards of all nodes. A shard that no node reported shows its last owner.</summary>
     public static JsonArray WithOwners(IClusterAccess node, ClusterResponses picture, IReadOnlyList<ShardOwnerRow> owners)
     {
         var lines = picture.Received.SelectMany(ClusterMerge.Take).ToList();

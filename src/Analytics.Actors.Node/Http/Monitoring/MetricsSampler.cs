@@ -29,11 +29,11 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
         }
         catch (OperationCanceledException)
         {
-            // Out of time, or the loop has ended.
+            // The time limit has expired, or the loop has ended.
         }
         catch (ObjectDisposedException)
         {
-            // A consumer has stopped under our hands.
+            // A consumer has stopped concurrently.
         }
         finally
         {

@@ -24,7 +24,7 @@ namespace Analytics.Actors.Node.Http.Monitoring;
 /// </summary>
 internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleAccess modules, IClusterAccess cluster)
 {
-    /// <summary>A broker that has acknowledged nothing for so long, while messages wait, counts as away.</summary>
+    /// <summary>The time without any acknowledgement of in-flight messages after which a broker counts as unavailable.</summary>
     public static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
@@ -38,7 +38,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     public static NodeHealth Of(NodeFacade node) => new(node, node, node, node);
 
-    /// <summary>What this node says of itself; <c>nodes</c> holds it alone.</summary>
+    /// <summary>Returns this node's own health report, in which <c>nodes</c> lists only this node.</summary>
     public async Task<JsonObject> DescribeAsync()
     {
         List<string> grave = [], slight = [];
@@ -46,7 +46,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var isStarting = !node.WasReady;
         var (view, mainLoop) = await AskLoopAsync(grave).ConfigureAwait(false);
         var conditions = node.ReadConditions();
-        // First of all: most of what else is wrong then follows from these, and is not told.
+        // Check the store and the brokers first. Their outage causes most other problems, which are then not reported.
         var store = Store(grave);
         var waitsFor = node.IsStopping ? null : AwaitedBrokers(conditions, isStarting, grave, slight);
         var isExplained = store == Failing || waitsFor is not null;
@@ -142,8 +142,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     }
 
     /// <summary>
-    /// This node's health with the other nodes in it: their shards, stations, stuck calls and problems. The status stays this
-    /// node's own, but for one that does not answer: that is for a person to look at.
+    /// Merges the other nodes' shards, stations, stuck calls and problems into this node's report. The status remains this node's own, except that an
+    /// unresponsive node degrades it, because an operator must investigate.
     /// </summary>
     public static JsonObject Merged(ClusterResponses picture)
     {
@@ -158,7 +158,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             foreach (var call in answer.Body["stuck_calls"] as JsonArray ?? []) stuck.Add(call?.DeepClone());
             foreach (var problem in answer.Body["problems"] as JsonArray ?? []) problems.Add($"{answer.Node}: {problem}");
             if (answer.Body["history"] is { } history) health["history"] = history.DeepClone();
-            // What all nodes say alike is told once.
+            // Report a note only once if several nodes have it.
             foreach (var note in answer.Body["notes"] as JsonArray ?? [])
             {
                 if (!notes.Any(known => known?.ToString() == note?.ToString())) notes.Add($"{answer.Node}: {note}");
@@ -182,17 +182,17 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         JsonResponses.Json(health,
             health["status"]!.ToString() is "unhealthy" or "stopping" ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK);
 
-    /// <summary>What supervisors and load balancers ask, on every port that tells of health.</summary>
+    /// <summary>Maps the probes for supervisors and load balancers. Every port that reports health serves them.</summary>
     public void MapStatus(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/health/live", () => Live()).AllowAnyone();
         routes.MapGet("/health/ready", () => ReadyAsync()).AllowAnyone();
     }
 
-    /// <summary>The process is worth keeping: none of its threads has ended by itself.</summary>
+    /// <summary>Responds to the liveness probe, which passes if no thread of the node has ended unexpectedly.</summary>
     public IResult Live() => Status(node.FailureReason is null, "live");
 
-    /// <summary>Everything that is this node's runs.</summary>
+    /// <summary>Responds to the readiness probe, which passes if everything that is assigned to this node is running.</summary>
     public async Task<IResult> ReadyAsync() => Status(await node.IsReadyAsync().ConfigureAwait(false), "ready");
 
     public static string Name(ShardPhase phase) => phase switch
@@ -240,12 +240,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
     }
 
-    // What the node can do nothing without, and has not at the moment.
+    // Returns a description of the brokers if they are unreachable, or null otherwise.
     private string? AwaitedBrokers(NodeConditions conditions, bool isStarting, List<string> grave, List<string> slight)
     {
         if (conditions.BrokersAwayFor is not { } away) return null;
         var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
-        // A node that starts is not ill for that: it has nothing to lose yet.
+        // A starting node is not unhealthy for this reason, because it has nothing to lose yet.
         (isStarting || away < StalledAfter ? slight : grave).Add($"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
         return brokers;
     }
@@ -259,7 +259,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             : $"{calls.Count()} calls of module {module} have not returned. The oldest, for {subject}, has been running for {seconds:0} s.";
     });
 
-    // The newest stand first.
+    // The issues are ordered newest first.
     private static IEnumerable<string> Of(string kind, string what, IEnumerable<StationIssue> troubles) =>
         troubles.GroupBy(trouble => trouble.Origin).OrderBy(alike => alike.Key, StringComparer.Ordinal).Select(alike =>
         {
@@ -283,7 +283,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
         catch (Exception stopping) when (stopping is RequestRefusedException or OperationCanceledException)
         {
-            // Its loop has ended meanwhile: how it is says the rest.
+            // The loop has ended in the meantime, which the rest of the report shows.
             return [];
         }
     }
@@ -294,7 +294,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             + ProblemGroups.Listed([.. stations.Select(station => station.Id)]) + ".";
         foreach (var station in stations.Take(ProblemGroups.MaxListed))
         {
-            // All ids are looked through, once for each.
+            // The search scans all station ids, so it runs only once per new station.
             station.SimilarId ??= await StationApi.SimilarAsync(shards, station.Id).ConfigureAwait(false) ?? "";
             if (station.SimilarId.Length > 0) text += $" The id {station.Id} is similar to {station.SimilarId}.";
         }
@@ -333,7 +333,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         return node.Observer.Metrics.StoppedPartitions.Count > 0 ? "partitions stopped" : isStarting ? "starting" : "running";
     }
 
-    // Of topics that are missing it has been said why.
+    // Missing topics are already reported with their reason.
     private static IEnumerable<KeyValuePair<string, string>> OutputsWaiting(NodeConditions conditions) =>
         conditions.BlockedOutputs.Where(waiting => !conditions.MissingTopics.ContainsKey(waiting.Key.Topic))
         .Select(waiting => KeyValuePair.Create(waiting.Key.ToString(), waiting.Value));

@@ -18,7 +18,7 @@ internal static class OverviewApi
 {
     public static void MapCluster(IEndpointRouteBuilder routes, IClusterAccess node)
     {
-        // Every node hears of all the others, and what happened stands in the store: nobody need be asked.
+        // The store holds all nodes and all events, so these routes need not query the other nodes.
         routes.MapGet("/api/v1/nodes", () => JsonResponses.Json(Nodes(Registrar(node).Rows, node.Members))).Needs(Right.Read);
         routes.MapGet("/api/v1/events", async (HttpRequest request) => JsonResponses.Json(await EventsAsync(Registrar(node).Store, request))).Needs(Right.Read);
     }
@@ -37,7 +37,7 @@ internal static class OverviewApi
     private static ClusterRegistrar Registrar(IClusterAccess node) =>
         node.Cluster ?? throw RequestRefusedException.NodeIsStarting();
 
-    /// <summary>One line: this node.</summary>
+    /// <summary>Returns the status of this node as an array with one element.</summary>
     public static async Task<JsonArray> StatusAsync(IShardAccess node, JsonObject health)
     {
         long? sources = null, shards = null;
@@ -85,13 +85,12 @@ internal static class OverviewApi
         });
     }
 
-    /// <summary>All nodes, by id. A node that should be there and has not been heard of is <c>vanished</c>.</summary>
-    /// <param name="members">As the asked node sees them.</param>
+    /// <summary>Returns all nodes, sorted by id. An expected node whose heartbeats have stopped has the state <c>vanished</c>.</summary>
+    /// <param name="members">The cluster members as the queried node sees them.</param>
     public static JsonArray Nodes(IReadOnlyList<NodeRow> rows, IReadOnlyList<MemberView> members) =>
         new([.. rows.OrderBy(row => row.Entry.Node, StringComparer.Ordinal)
             .Select(row => Node(row, members.FirstOrDefault(member => member.Address == row.Entry.Member.Address)))]);
 
-    /// <summary>A node's state, in one word.</summary>
     public static string State(NodeRow row) => row.IsVanished ? "vanished" : row.Entry.State.ToString().ToLowerInvariant();
 
     private static JsonObject Node(NodeRow row, MemberView? member) => new()
@@ -116,7 +115,7 @@ internal static class OverviewApi
         ["oldest"] = member?.IsOldest,
     };
 
-    /// <summary>In order of their numbers: those after one, or the newest.</summary>
+    /// <summary>Returns the events after the requested number, or else the newest events, sorted by number.</summary>
     public static async Task<JsonArray> EventsAsync(IClusterStore store, HttpRequest request)
     {
         var events = await store.ReadEventsAsync(After(request), JsonResponses.Limit(request, 100), request.HttpContext.RequestAborted);
@@ -133,7 +132,7 @@ internal static class OverviewApi
         })]);
     }
 
-    /// <summary>The steps of the last hour in which something happened, the oldest first.</summary>
+    /// <summary>Returns the time steps of the last hour that had activity, oldest first.</summary>
     public static JsonArray Activity(INodeInfo node) => new([.. node.Observer.LastHour.Take(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()).Select(step =>
         (JsonNode)new JsonObject
         {
@@ -147,12 +146,12 @@ internal static class OverviewApi
             ["longest_ms"] = step.LongestMs,
         })]);
 
-    /// <summary>Lines of this node, the oldest first.</summary>
+    /// <summary>Returns the log entries of this node, oldest first.</summary>
     public static JsonArray Log(INodeStatus node, HttpRequest request)
     {
         var lowest = request.Query["level"].ToString() is { Length: > 0 } text ? Level(text) : LogLevel.Trace;
         var station = request.Query["station"].ToString() is { Length: > 0 } id ? id : null;
-        // Another node's lines would take the places of those that are asked for.
+        // If the request names another node, this node's entries must not displace the requested entries.
         if (request.Query["node"].ToString() is { Length: > 0 } only && only != node.Options.NodeId) return [];
         var lines = node.Log.Take(After(request), JsonResponses.Limit(request, 200), lowest, station);
         return new JsonArray([.. lines.Select(line => (JsonNode)new JsonObject

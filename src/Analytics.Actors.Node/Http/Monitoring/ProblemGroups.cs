@@ -13,8 +13,8 @@ internal static partial class ProblemGroups
     /// <summary>The maximum number of names in a list.</summary>
     public const int MaxListed = 5;
 
-    /// <summary>One line for each reason.</summary>
-    /// <param name="things">What is concerned, a partition as TOPIC[3], and why.</param>
+    /// <summary>Returns one line for each reason.</summary>
+    /// <param name="things">The affected resources and their reasons. A partition has the format TOPIC[3].</param>
     /// <param name="one">The predicate for a single partition, such as "is not being consumed".</param>
     /// <param name="many">The predicate for several partitions, such as "are not being consumed".</param>
     public static IEnumerable<string> OfPartitions(IEnumerable<KeyValuePair<string, string>> things, string one, string many) =>
@@ -35,11 +35,11 @@ internal static partial class ProblemGroups
     public static IEnumerable<IReadOnlyList<T>> Group<T>(IEnumerable<T> things, Func<T, string> textOf) =>
         things.GroupBy(thing => WithoutNumbers(textOf(thing))).Select(group => (IReadOnlyList<T>)[.. group]);
 
-    // Rights may be missing to whole topics, and to a group.
+    // Missing ACLs can also affect whole topics or a consumer group.
     private static string Which(List<string> things, List<string> topics) =>
         things.TrueForAll(IsPartition) ? $"{things.Count} partitions of {Listed(topics)}" : Listed(things);
 
-    /// <summary>The first few names.</summary>
+    /// <summary>Joins the first <see cref="MaxListed"/> names and appends the number of remaining names.</summary>
     public static string Listed(IReadOnlyList<string> names) =>
         string.Join(", ", names.Take(MaxListed)) + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "");
 

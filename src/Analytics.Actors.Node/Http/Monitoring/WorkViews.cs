@@ -104,7 +104,7 @@ internal static class WorkViews
                 ["output"] = module.OutputTopic,
                 ["pool"] = module.Pool,
                 ["code"] = module.Code?.ToString(),
-                // By version the nodes that have it: they should all have the same.
+                // The number of nodes per version. All nodes should have the same version.
                 ["versions"] = new JsonObject(ModuleVersions.Of(module.Enabled ? code : null).Select(version => KeyValuePair.Create(version, (JsonNode?)1))),
                 ["processes"] = workers?.Processes.Count,
                 ["call_seconds"] = Math.Round(seconds.GetValueOrDefault(module.Name), 6),
@@ -116,7 +116,7 @@ internal static class WorkViews
                 ["batches_completed"] = batches.GetValueOrDefault((module.Name, false)),
                 ["batches_timed_out"] = batches.GetValueOrDefault((module.Name, true)),
                 ["uploads"] = uploads.GetValueOrDefault(module.OutputTopic),
-                // Those for which its last call failed.
+                // The stations whose last call of this module failed.
                 ["stations_failing"] = failing[module.Name].Count(),
                 ["failing"] = new JsonArray([.. failing[module.Name].Take(MaxFailing).Select(call => (JsonNode)new JsonObject
                 {
@@ -138,7 +138,7 @@ internal static class WorkViews
         })]);
     }
 
-    /// <summary>Why the node cannot run an enabled module; null where it can.</summary>
+    /// <summary>Returns the reason why the node cannot run an enabled module, or null if it can.</summary>
     public static string? Problem(IModuleAccess node, ModuleConfiguration module) =>
         !module.Enabled || !node.Options.Roles.Shard ? null
         : node.Modules.All.GetValueOrDefault(module.Name) is var code && code is MissingModule missing ? missing.Reason

@@ -18,7 +18,7 @@ internal static class ClusterMerge
         return answer;
     }
 
-    /// <summary>All lines, each with its node, in the order of these members.</summary>
+    /// <summary>Returns the items of all responses, tagged with their node and sorted by the given fields.</summary>
     public static JsonArray List(ClusterResponses picture, params ReadOnlySpan<string> by) => Order(picture.Received.SelectMany(Take), by);
 
     public static JsonArray Order(IEnumerable<JsonObject> lines, params ReadOnlySpan<string> by)
@@ -28,28 +28,28 @@ internal static class ClusterMerge
         return new JsonArray([.. ordered]);
     }
 
-    /// <summary>The first lines of a list.</summary>
+    /// <summary>Truncates the list to its first items.</summary>
     public static JsonArray First(JsonArray lines, int limit)
     {
         while (lines.Count > limit) lines.RemoveAt(lines.Count - 1);
         return lines;
     }
 
-    /// <summary>The last lines of a list.</summary>
+    /// <summary>Returns a copy of the last items of the list.</summary>
     public static JsonArray Last(JsonArray lines, int limit)
     {
         var begin = Math.Max(0, lines.Count - limit);
         return new JsonArray([.. lines.Skip(begin).Select(line => line?.DeepClone())]);
     }
 
-    /// <summary>Open batches first, the oldest before the others; then those without manifest; then those that are over, the newest first.</summary>
+    /// <summary>Merges the batch lists: open batches (oldest first), then batches without a manifest, then finished batches (newest first).</summary>
     public static JsonArray Batches(ClusterResponses picture, int limit) => First(new JsonArray([.. picture.Received.SelectMany(Take)
         .OrderBy(batch => batch["ended"] is null ? 0 : 1)
         .ThenBy(batch => IsTrue(batch["open"]) ? Number(batch["opened"]) : decimal.MaxValue)
         .ThenByDescending(batch => Number(batch["ended"]))
         .ThenBy(batch => batch["batch_id"]?.ToString(), StringComparer.Ordinal)]), limit);
 
-    /// <summary>One line a module, with the sums of all nodes; installed is one that all of them have.</summary>
+    /// <summary>Returns one item per module, with the sums over all nodes. A module counts as installed only if all nodes have it.</summary>
     public static JsonArray Modules(ClusterResponses picture)
     {
         var modules = new OrderedDictionary<string, JsonObject>(StringComparer.Ordinal);
@@ -79,7 +79,7 @@ internal static class ClusterMerge
         return new JsonArray([.. modules.Values]);
     }
 
-    /// <summary>The sums of all nodes, step by step; of the longest wait the longest.</summary>
+    /// <summary>Sums the values of all nodes per time step. For the longest wait, it takes the maximum.</summary>
     public static JsonArray Activity(ClusterResponses picture)
     {
         var steps = new SortedDictionary<decimal, JsonObject>();
@@ -105,7 +105,7 @@ internal static class ClusterMerge
         return new JsonArray([.. steps.Values]);
     }
 
-    /// <summary>Sums of all nodes; <c>since</c> is the earliest start.</summary>
+    /// <summary>Sums the counters of all nodes. <c>since</c> is the earliest start time.</summary>
     public static JsonObject Counters(ClusterResponses picture)
     {
         var sum = new JsonObject();
@@ -123,7 +123,7 @@ internal static class ClusterMerge
         return sum;
     }
 
-    /// <summary>The newest of all nodes, and the sums of their counts.</summary>
+    /// <summary>Returns the newest problems of all nodes, and the sums of their counts.</summary>
     public static JsonObject Problems(ClusterResponses picture, int limit)
     {
         var counts = new JsonObject();
@@ -137,12 +137,14 @@ internal static class ClusterMerge
         return new JsonObject
         {
             ["counts"] = counts,
-            // Written by nodes' own clocks, all in the same form and zone.
+            // The timestamps come from each node's clock. All have the same format and time zone, so they sort as strings.
             ["problems"] = new JsonArray([.. lines.OrderByDescending(line => line["time"]?.ToString(), StringComparer.Ordinal).Take(limit)]),
         };
     }
 
-    /// <summary>One page of the stations of all nodes, in order of their ids' characters, with those that only the store told of.</summary>
+    /// <summary>
+    /// Returns one page of the stations of all nodes, in ordinal order of their ids. It includes stations that were read only from the store.
+    /// </summary>
     public static JsonObject Stations(ClusterResponses picture, IEnumerable<JsonObject> stored, int limit)
     {
         var isMore = picture.Received.Any(answer => answer.Body["next"] is not null);
@@ -156,8 +158,8 @@ internal static class ClusterMerge
         };
     }
 
-    /// <summary>A line of which the store alone told, because its node did not answer.</summary>
-    /// <param name="ageSeconds">Since the store was last known to have what the node has; null: not known.</param>
+    /// <summary>Flags an item that was read from the store because its node did not respond.</summary>
+    /// <param name="ageSeconds">The time since the store was last known to match the node's state, or null if unknown.</param>
     public static JsonObject Stale(JsonObject line, string? node, double? ageSeconds)
     {
         line["node"] = node;
@@ -174,10 +176,10 @@ internal static class ClusterMerge
 
     private static IEnumerable<JsonObject> Lines(JsonNode answer) => ListOf(answer)?.OfType<JsonObject>() ?? [];
 
-    // The list that an answer is, or holds.
+    // A response is either a list or an object that contains a list.
     private static JsonArray? ListOf(JsonNode answer) => answer as JsonArray ?? answer["stations"] as JsonArray ?? answer["problems"] as JsonArray;
 
-    /// <summary>An answer's lines, taken out of it, each with its node.</summary>
+    /// <summary>Removes the items from a response and returns them, tagged with their node.</summary>
     public static List<JsonObject> Take(NodeResponse answer)
     {
         var lines = Lines(answer.Body).ToList();

@@ -20,9 +20,9 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
 
     public const string UnreachableHeader = "aa-unreachable";
 
-    /// <summary>Maps a GET.</summary>
-    /// <param name="own">What this node says.</param>
-    /// <param name="merge">Makes one answer of all; it gets the answers as its own.</param>
+    /// <summary>Maps a cluster-wide GET route.</summary>
+    /// <param name="own">Builds this node's response.</param>
+    /// <param name="merge">Merges the responses into one. It owns the responses and may modify them.</param>
     public void Get(string path, Func<HttpRequest, Task<JsonNode>> own, Func<ClusterResponses, HttpRequest, Task<JsonNode>> merge) =>
         routes.MapGet(path, async (HttpContext context) =>
         {
@@ -31,7 +31,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
             return JsonResponses.Json(await merge(await GatherAsync(context, answer).ConfigureAwait(false), context.Request).ConfigureAwait(false));
         }).Needs(Right.Read);
 
-    /// <summary>The same where nothing has to be waited for to put the answers together.</summary>
+    /// <summary>Maps a cluster-wide GET route with a synchronous merge function.</summary>
     public void Get(string path, Func<HttpRequest, Task<JsonNode>> own, Func<ClusterResponses, HttpRequest, JsonNode> merge) =>
         Get(path, own, (picture, request) => Task.FromResult(merge(picture, request)));
 
@@ -45,8 +45,8 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
     }
 
     /// <summary>
-    /// Has an order about a shard carried out where that runs: here, or by its owner, who gets the body with the name of who
-    /// gave the order. The order's right must be to steer: then its body can be read twice.
+    /// Executes a shard command on the node that runs the shard. A forwarded command includes the caller's name. The route must require write access,
+    /// because only then can the request body be read twice.
     /// </summary>
     public async Task<IResult> AtOwnerAsync(HttpRequest request, ShardId shard, Func<Task<IResult>> own)
     {
@@ -57,7 +57,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
         request.Body.Position = 0;
         var body = await JsonNode.ParseAsync(request.Body).ConfigureAwait(false);
         if (body is JsonObject order) order["by"] = Caller.Of(request.HttpContext).Sign(order["by"]?.ToString() ?? "");
-        // An order that has begun is carried out, whether or not somebody still waits for the answer.
+        // A started command runs to completion, even if the client no longer waits for the response.
         if (await peers.SendAsync(owner, HttpMethod.Post, PathOf(request), body, CommandTimeout, CancellationToken.None).ConfigureAwait(false) is { } answer)
             return JsonResponses.Json(answer.Body, answer.Status);
         SetUnreachable(request.HttpContext, [owner]);
@@ -73,7 +73,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
         if (nodes.ToList() is { Count: > 0 } silent) context.Response.Headers[UnreachableHeader] = string.Join(',', silent);
     }
 
-    /// <summary>The request is for this node alone.</summary>
+    /// <summary>Returns whether the request is for this node only.</summary>
     public static bool IsForNode(HttpRequest request) => request.Query["scope"].ToString() switch
     {
         "" or "cluster" => false,

@@ -22,7 +22,9 @@ internal sealed record NodeResponse(string Node, int Status, JsonNode Body);
 /// <param name="Silent">The nodes that should have responded but did not.</param>
 internal sealed record ClusterResponses(IReadOnlyList<NodeResponse> Received, IReadOnlyList<NodeRow> Silent)
 {
-    /// <summary>Seconds since the last sign of the node that has been silent longest: so old may be what the store tells; null: none is.</summary>
+    /// <summary>
+    /// The longest time in seconds since the last heartbeat of an unresponsive node, or null if all nodes responded. Data from the store may be this old.
+    /// </summary>
     public double? LongestSilence => Silent.Count == 0 ? null : Silent.Max(row => row.AgeMs) / 1000.0;
 }
 
@@ -35,7 +37,7 @@ internal sealed class NodePeers : IDisposable
     /// <summary>The default time that a cluster-wide request waits for each node.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>For what has a node load a module's code: as long as a worker may take to begin.</summary>
+    /// <summary>The timeout for requests that make a node load a module's code. It covers the start timeout of a worker.</summary>
     public static readonly TimeSpan LoadLimit = WorkerGroup.StartLimit + TimeSpan.FromSeconds(5);
 
     /// <summary>A node that has sent no heartbeat for this long is not queried. It is reported as unreachable immediately.</summary>
@@ -49,13 +51,13 @@ internal sealed class NodePeers : IDisposable
     private readonly ConcurrentDictionary<string, bool> loggedRejections = new(StringComparer.Ordinal);
     private readonly HttpClient http;
 
-    /// <summary>How long one of them is waited for.</summary>
+    /// <summary>The time to wait for each peer.</summary>
     public TimeSpan Limit { get; }
 
-    /// <param name="own">The id of this node, which is not asked.</param>
-    /// <param name="rows">All nodes, as they were last read.</param>
-    /// <param name="limit">How long one of them is waited for; null: <see cref="DefaultTimeout"/>.</param>
-    /// <exception cref="EndpointUnavailableException">The authority's file cannot be used.</exception>
+    /// <param name="own">The id of this node, which is not queried.</param>
+    /// <param name="rows">Returns all nodes, as last read from the store.</param>
+    /// <param name="limit">The time to wait for each peer, or null for <see cref="DefaultTimeout"/>.</param>
+    /// <exception cref="EndpointUnavailableException">The CA file is unusable.</exception>
     public NodePeers(string own, AccessOptions access, Func<IReadOnlyList<NodeRow>> rows, ILogger logger, TimeSpan? limit = null)
     {
         this.own = own;
@@ -64,7 +66,7 @@ internal sealed class NodePeers : IDisposable
         this.rows = rows;
         var handler = new SocketsHttpHandler
         {
-            // The token is for the nodes themselves: it follows no redirection and goes through no proxy.
+            // Only nodes may see the cluster token, so requests follow no redirects and use no proxy.
             AllowAutoRedirect = false,
             UseProxy = false,
             UseCookies = false,
@@ -76,19 +78,19 @@ internal sealed class NodePeers : IDisposable
         if (access.ClusterToken is { } token) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token.Reveal());
     }
 
-    /// <summary>All nodes, as they were last read.</summary>
+    /// <summary>All nodes, as last read from the store.</summary>
     public IReadOnlyList<NodeRow> Rows => rows();
 
-    /// <summary>The others that run.</summary>
+    /// <summary>The other running nodes.</summary>
     public IEnumerable<NodeEntry> Running => Rows.Select(row => row.Entry).Where(entry => entry.Node != own && entry.State is NodeState.Running);
 
-    /// <summary>Asks every other node that should answer, side by side.</summary>
-    /// <param name="path">Path and query, without scope.</param>
-    /// <param name="isAnswer">What counts as an answer.</param>
+    /// <summary>Queries all other nodes that are expected to respond, concurrently.</summary>
+    /// <param name="path">The path and query string, without the scope parameter.</param>
+    /// <param name="isAnswer">Decides whether a response is valid.</param>
     public async Task<(IReadOnlyList<NodeResponse> Answers, IReadOnlyList<NodeRow> Silent)> AskAllAsync(
         string path, Func<NodeResponse, bool> isAnswer, CancellationToken cancellation)
     {
-        // A node without the role api has no address, and owes no answer; nor does one that has only begun to start.
+        // A node without an API address, such as one that has just begun to start, is not expected to respond.
         var others = Rows.Where(row => row.Entry.Node != own && row.Entry.Address.Length > 0
             && row.Entry.State is NodeState.Starting or NodeState.Running or NodeState.Leaving).ToList();
         var answers = await Task.WhenAll(
@@ -99,7 +101,7 @@ internal sealed class NodePeers : IDisposable
             others.Where((row, index) => !(answers[index] is { } said && isAnswer(said)) && row.Entry.State != NodeState.Starting).ToList());
     }
 
-    /// <summary>Asks, or orders, one node; null where it is not known, or did not answer in time.</summary>
+    /// <summary>Sends a query or command to one node. Returns null if the node is unknown or does not respond in time.</summary>
     public async Task<NodeResponse?> SendAsync(string node, HttpMethod method, string path, JsonNode? body, TimeSpan limit, CancellationToken cancellation) =>
         Rows.FirstOrDefault(row => row.Entry.Node == node && row.Entry.Address.Length > 0) is { } row && node != own
             ? await SendAsync(row, method, path, body, limit, cancellation).ConfigureAwait(false)
@@ -118,7 +120,7 @@ internal sealed class NodePeers : IDisposable
             if (body is not null) request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, MediaTypeNames.Application.Json);
             using var answer = await http.SendAsync(request, patience.Token).ConfigureAwait(false);
             var said = JsonNode.Parse(await answer.Content.ReadAsStringAsync(patience.Token).ConfigureAwait(false));
-            // Told once a node: it stays so until somebody changes a configuration.
+            // Log once per node, because the rejection persists until the configuration changes.
             if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden && loggedRejections.TryAdd(row.Entry.Node, true))
                 logger.PeerRefused(row.Entry.Node, row.Entry.Address);
             return said is null ? null : new NodeResponse(row.Entry.Node, (int)answer.StatusCode, said);

@@ -8,15 +8,15 @@ namespace Analytics.Actors.Node.Http.Stations;
 /// <summary>Builds a module input from JSON that another node sent or that a user wrote.</summary>
 internal static class ReceivedInput
 {
-    /// <summary>Records may be 64 levels deep, and stand some levels down in an input.</summary>
+    /// <summary>The maximum JSON depth. A record may be 64 levels deep, and an input nests it a few levels further.</summary>
     public const int DepthMax = 128;
 
     private const string StationId = "stationId", Quality = "_data_quality";
 
-    /// <summary>Takes the members; those that the input writes itself may be among them.</summary>
-    /// <param name="station">Whose input it is; empty: that which it names.</param>
+    /// <summary>Builds an input from JSON fields, which may include the fields that the input generates itself.</summary>
+    /// <param name="station">The station id, or empty to use the id in the JSON.</param>
     /// <param name="state">The module's private state, as the station's route returns it; null if there is none.</param>
-    /// <exception cref="ArgumentException">What it says of its quality is not as a node writes it.</exception>
+    /// <exception cref="ArgumentException">The data quality field has an invalid format.</exception>
     public static ModuleInput Of(JsonObject members, string station = "", JsonNode? state = null)
     {
         if (station.Length == 0) station = members[StationId]?.ToString() ?? "";

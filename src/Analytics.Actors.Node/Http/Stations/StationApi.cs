@@ -21,7 +21,7 @@ internal static class StationApi
     // Allows only one large scan at a time, to limit the load on the store.
     private static readonly SemaphoreSlim ScanLock = new(1);
 
-    /// <summary>The station that an order concerns; the order's body is read again by <see cref="ExecuteAsync"/>.</summary>
+    /// <summary>Returns the id of the station that a command targets. It rewinds the body, which <see cref="ExecuteAsync"/> reads again.</summary>
     public static async Task<string> StationOfAsync(HttpRequest request)
     {
         var (id, _) = await CommandBody.ReadAsync(request, "id");
@@ -29,7 +29,7 @@ internal static class StationApi
         return id;
     }
 
-    /// <summary>Stations of a shard whose node does not answer, as the store has them; those that a page may need.</summary>
+    /// <summary>Reads enough stations for one page from the store, for a shard whose node does not respond.</summary>
     public static async Task<IReadOnlyList<StationLine>> StoredLinesAsync(IShardAccess node, ShardId shard, HttpRequest request, int limit)
     {
         var filter = Filter.Of(node, request, limit);
@@ -43,7 +43,7 @@ internal static class StationApi
         return lines;
     }
 
-    /// <summary>Stations in order of their ids' characters; <c>next</c> is what to ask for after the last one.</summary>
+    /// <summary>Lists stations in ordinal order of their ids. <c>next</c> is the cursor for the following page.</summary>
     public static async Task<JsonNode> ListAsync(IShardAccess node, HttpRequest request)
     {
         var filter = Filter.Of(node, request, 1_000);
@@ -70,11 +70,11 @@ internal static class StationApi
         };
     }
 
-    /// <summary>Those that have waited longest first. Looks through all windows of stations that are not in memory.</summary>
+    /// <summary>Lists the stations with the oldest data first. It scans all windows of the passivated stations.</summary>
     public static async Task<JsonNode> StaleAsync(IShardAccess node, HttpRequest request)
     {
         var filter = Filter.Of(node, request, 50);
-        // The one that has waited shortest leaves first.
+        // The station with the newest data is dequeued first.
         var longest = new PriorityQueue<StationLine, long>();
         void Add(StationLine line)
         {
@@ -97,7 +97,7 @@ internal static class StationApi
             longest.UnorderedItems.Select(item => item.Element).OrderBy(line => line.NewestMs ?? 0).ThenBy(line => line.Id, StringComparer.Ordinal));
     }
 
-    /// <summary>One station of this node's shards, in memory or not; null where it is none.</summary>
+    /// <summary>Returns a station of this node's shards, whether in memory or passivated, or null if there is none.</summary>
     public static async Task<JsonObject?> FindAsync(IShardAccess node, string id, string inputOf)
     {
         if (await CaptureAsync(node, id) is not { IsDeviceOnly: false } found) return null;
@@ -105,7 +105,7 @@ internal static class StationApi
         return StationViews.Station(node, found, lags.TryGetValue(found.Shard, out var lag) ? lag : null, inputOf);
     }
 
-    /// <summary>The same, not yet written down.</summary>
+    /// <summary>Captures a snapshot of a station of this node's shards, or returns null if there is none.</summary>
     public static async Task<CapturedStation?> CaptureAsync(IShardAccess node, string id) =>
         await NodeApi.AskShardAsync(node, node.Options.ShardOf(id), shard => StationViews.Capture(shard, id))
         ?? await NodeApi.QueryAsync(node, () => StoredAsync(node, id));
@@ -116,7 +116,7 @@ internal static class StationApi
         var came = node.Observer.NewStations.Recent();
         if (came.Any(station => station.Lookalike is null))
         {
-            // All ids are looked through, once for those that have come since the last look.
+            // Scan all ids once for the stations that have appeared since the last scan.
             var alike = (await NodeApi.AskShardsAsync(
                     node, shard => shard.Stations.Values.Where(station => !station.IsDeviceOnly).Select(station => station.Id)))
                 .ToLookup(NearestName.Skeleton, StringComparer.Ordinal);
@@ -184,7 +184,7 @@ internal static class StationApi
         return lines;
     }
 
-    // Shard by shard, so that records pass between.
+    // Queries one shard at a time, so that records are processed in between.
     private static Task<List<StationLine>> InMemoryAsync(IShardAccess node, ShardId shard, Filter filter, int most) =>
         NodeApi.AskShardAsync(node, shard, running => StationViews.Lines(running, filter.Takes, most));
 
@@ -198,7 +198,7 @@ internal static class StationApi
         await ReadStoredAsync(node, shard, filter, line => !(line.Topics > 0 && filter.Takes(line.Id) && !known.Contains(line.Id)) || take(line));
     }
 
-    // In order of their ids, from where the filter begins, until the taker has enough.
+    // Reads in id order from the start of the filter, until the callback returns false.
     private static async Task ReadStoredAsync(IShardAccess node, ShardId shard, Filter filter, Func<StationLine, bool> take)
     {
         await ScanLock.WaitAsync();
@@ -211,7 +211,7 @@ internal static class StationApi
             {
                 var page = await NodeApi.QueryAsync(node, () => node.Stored.WindowsAsync(shard, after, PageRows));
                 rows.AddRange(page);
-                // The last station of a page may go on in the next one.
+                // The windows of a page's last station may continue on the next page.
                 var last = page.Count == PageRows ? StationRows.StationOf(page[^1].Key) : null;
                 foreach (var line in StationViews.Lines(node.Pipeline, shard, rows.Where(row => StationRows.StationOf(row.Key) != last)))
                 {
@@ -243,7 +243,7 @@ internal static class StationApi
         return new JsonArray([.. shown.Select(line => (JsonNode)StationViews.Line(line with { IsPaused = line.IsPaused || paused.Contains(line.Id) }))]);
     }
 
-    // One that waits in the database; only its shard's owner can say that it has not changed since.
+    // Loads a passivated station from the database. Only the shard's owner can guarantee that the stored state is current.
     private static async Task<CapturedStation?> StoredAsync(IShardAccess node, string id)
     {
         var shard = node.Options.ShardOf(id);

@@ -62,7 +62,7 @@ internal sealed class StationDiagnosis
 
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(30);
 
-    // Older warnings about accepted records say nothing about the current window contents.
+    // Older warnings about accepted records do not describe the current window contents.
     private static readonly TimeSpan WarningMaxAge = TimeSpan.FromHours(1);
 
     private readonly PipelineConfiguration pipeline;

@@ -33,19 +33,22 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
             .ConfigureAwait(false);
         if (answer is not null) return (answer, "");
         if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { IsDeviceOnly: false } stored) return (null, silent);
-        // While its owner lives, the store is a checkpoint's interval behind it.
+        // While the owner is alive, the store lags behind it by up to one checkpoint interval.
         var age = peers.Rows.FirstOrDefault(row => row.Entry.Node == owner.Name)?.AgeMs / 1000.0;
         return (ClusterMerge.Stale(StationViews.Station(node, stored, null, module), owner.Name.Length == 0 ? null : owner.Name, age), silent);
     }
 
-    /// <summary>Why a station has nothing: its shard's node knows best. Parameters and result are those of <see cref="FindAsync"/>.</summary>
+    /// <summary>
+    /// Diagnoses why a station has no results, preferably on the node that runs its shard. The parameters and the result are as for
+    /// <see cref="FindAsync"/>.
+    /// </summary>
     public async Task<(JsonObject Shown, string Silent)> ExplainAsync(string id, bool isForNode, CancellationToken cancellation)
     {
         if (isForNode) return (await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false), "");
         var path = $"{Path}/why?id={Uri.EscapeDataString(id)}";
         var (shown, silent) = await ExplainAsync(id, path, cancellation).ConfigureAwait(false);
         if (shown["near"] is not null || !StationDiagnosis.IsUnknownStation(shown)) return (shown, silent);
-        // Each node knows the ids of its own stations.
+        // Each node knows only the ids of its own stations, so ask all nodes for a similar id.
         var own = await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false);
         if (own["near"] is not null) return (own, silent);
         var (others, _) = await peers.AskAllAsync(
@@ -63,8 +66,8 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
             : (string?)diagnosis["near"] is { } near ? StationDiagnosis.SimilarHint(near) : " Check the id with \"analytics stations\".";
     }
 
-    /// <summary>What a call of the module would get now.</summary>
-    /// <exception cref="RequestRefusedException">There is no such station.</exception>
+    /// <summary>Returns the input that a call of the module would currently receive.</summary>
+    /// <exception cref="RequestRefusedException">The station does not exist.</exception>
     public async Task<ModuleInput> InputAsync(string id, ModuleConfiguration module, CancellationToken cancellation)
     {
         id = node.StationIdOf(id);
@@ -87,9 +90,9 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         return (await ExplainHereAsync(id, stored, silent, cancellation).ConfigureAwait(false), silent);
     }
 
-    /// <summary>What this node knows of a station and why it has nothing.</summary>
-    /// <param name="elsewhere">The station as the store has it, where another node should have told; null: it is one of this node's.</param>
-    /// <param name="silent">That node, where it did not answer.</param>
+    /// <summary>Diagnoses a station from the facts that this node has.</summary>
+    /// <param name="elsewhere">The stored snapshot of a station that another node owns, or null if this node owns the station.</param>
+    /// <param name="silent">The owning node if it did not respond; otherwise empty.</param>
     private async Task<JsonObject> ExplainHereAsync(string id, CapturedStation? elsewhere, string silent, CancellationToken cancellation)
     {
         var shard = node.Options.ShardOf(id);
@@ -116,7 +119,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         return StationDiagnosis.Diagnose(node.Pipeline, facts, node.Options.NodeId, DateTimeOffset.UtcNow);
     }
 
-    // The node that took the shard over last; what it answers, null: it has no such station or did not answer; and its name where it should have.
+    // Queries the shard's latest owner. The response is null if the owner lacks the station or does not respond. In the second case, Silent is its name.
     private async Task<(ShardOwner Owner, JsonObject? Answer, string Silent)> AskOwnerAsync(ShardId shard, string path, CancellationToken cancellation)
     {
         var owner = await NodeApi.QueryAsync(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false);
@@ -127,7 +130,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
             : (owner, null, answer is { Status: StatusCodes.Status404NotFound } ? "" : owner.Name);
     }
 
-    // The owner has no such station, or has lost the shard meanwhile, or does not answer: the store knows.
+    // Falls back to the store when the owner lacks the station, has lost the shard or does not respond.
     private async Task<CapturedStation?> StoredAsync(string id, ShardId shard, ShardOwner owner)
     {
         var rows = await NodeApi.QueryAsync(node, () => node.Stored.StationAsync(shard, id)).ConfigureAwait(false);

@@ -54,8 +54,7 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
     }
 
     /// <summary>
-    /// The id as it was written in the path: the framework's own decoding leaves %2F as it is, so that an id with a slash
-    /// and one with these three characters would look the same.
+    /// Decodes the id from the raw path. The framework leaves %2F encoded, so it cannot distinguish an id with a slash from an id that contains "%2F".
     /// </summary>
     private static string IdOf(HttpRequest request)
     {
@@ -100,7 +99,7 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
             : StationDiagnosis.NotFound(id) + await finder.HintAsync(id, request.HttpContext.RequestAborted));
     }
 
-    /// <summary>Stations of shards whose node does not answer, so many of each shard.</summary>
+    /// <summary>Reads the stations of shards whose node does not respond from the store. The limit applies per shard.</summary>
     private async Task<IReadOnlyList<JsonObject>> StoredAsync(ClusterResponses picture, HttpRequest request, int limit)
     {
         List<JsonObject> lines = [];

@@ -56,7 +56,7 @@ internal sealed record CapturedStation(
     string Id, ShardId Shard, Epoch Epoch, bool IsInMemory, bool IsPaused, IReadOnlyList<OpenCall> Calls, IReadOnlyList<RecentOutcome> Recent,
     IReadOnlyList<CapturedWindow> Windows, IReadOnlyList<CapturedWindow> Globals)
 {
-    /// <summary>The last results that no window holds, of this owner's time.</summary>
+    /// <summary>The latest results that no window holds, since the current owner took over the shard.</summary>
     public IReadOnlyList<(string Module, ReadOnlyMemory<byte> Json)> Results { get; init; } = [];
 
     /// <summary>The private states of the station's modules.</summary>
@@ -68,10 +68,10 @@ internal sealed record CapturedStation(
     /// <summary>The station's forecast scores, for each module that has a ledger.</summary>
     public IReadOnlyList<(string Module, VersionScores? Totals)> Scores { get; init; } = [];
 
-    /// <summary>One of which nobody here knows anything.</summary>
+    /// <summary>Returns an empty snapshot for a station that is unknown on this node.</summary>
     public static CapturedStation Unknown(string id, ShardId shard, Epoch epoch) => new(id, shard, epoch, false, false, [], [], [], []);
 
-    /// <summary>What it says of its own zone; null: the pipeline's counts.</summary>
+    /// <summary>The station's own time zone, or null if the pipeline's time zone applies.</summary>
     public LocalClock? Clock { get; init; }
 
     /// <summary>True if the id belongs to a device and not to a station.</summary>
@@ -103,7 +103,9 @@ internal static class StationViews
             ["text"] = trouble.Text,
         })]);
 
-    /// <summary>So many of those in memory that are wanted, in order of their ids. There may be a hundred thousand, and records wait meanwhile.</summary>
+    /// <summary>
+    /// Returns the first matching stations in memory, sorted by id. A shard may have 100,000 stations, and it processes no records during this call.
+    /// </summary>
     public static List<StationLine> Lines(Shard? shard, Func<string, bool> isWanted, int most) => shard is not null
         ? shard.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
             .OrderBy(station => station.Id, StringComparer.Ordinal).Take(most)
@@ -112,7 +114,7 @@ internal static class StationViews
                 station.Calls.Count, station.IsPaused, true)).ToList()
         : [];
 
-    /// <summary>Stations that are not in memory, from the rows of their windows.</summary>
+    /// <summary>Builds the list rows of passivated stations from their stored windows.</summary>
     public static IEnumerable<StationLine> Lines(PipelineConfiguration pipeline, ShardId shard, IEnumerable<EntityState> windows) => windows
         .GroupBy(row => StationRows.StationOf(row.Key), StringComparer.Ordinal)
         .Select(rows =>
@@ -159,10 +161,10 @@ internal static class StationViews
         ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.Outputs.Recent.Of(id, OutcomesShown), [], Globals(shard))
         : null;
 
-    /// <summary>A station that is not in memory, as the store has it; null where there is none.</summary>
+    /// <summary>Restores the snapshot of a passivated station from its stored rows. Returns null if there are no rows.</summary>
     public static CapturedStation? Restore(INodeInfo node, CapturedStation surroundings, IReadOnlyList<EntityState> rows)
     {
-        // A station that owes a call is loaded by its shard soon after a takeover.
+        // Pending calls are not restored here, because the shard loads stations with pending calls soon after a takeover.
         if (rows.Count == 0) return null;
         var windows = StationRows.LoadWindows(rows, node.Pipeline).ToList();
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -180,8 +182,8 @@ internal static class StationViews
         };
     }
 
-    /// <param name="lag">Records that wait in the log of the station's shard; null: not known.</param>
-    /// <param name="inputOf">The module whose whole input is wanted too; empty: none.</param>
+    /// <param name="lag">The number of unread records of the station's shard, or null if it is unknown.</param>
+    /// <param name="inputOf">The module whose complete input is included, or empty for none.</param>
     public static JsonObject Station(INodeInfo node, CapturedStation station, long? lag, string inputOf)
     {
         var shown = Station(node, station, lag);
@@ -191,7 +193,7 @@ internal static class StationViews
         return shown;
     }
 
-    // What a call of the module would get now.
+    // Builds the input that a call of the module would currently receive.
     public static ModuleInput Input(ModuleConfiguration module, CapturedStation station)
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -245,7 +247,7 @@ internal static class StationViews
             ["lag"] = lag,
             ["calls_owed"] = station.Calls.Count,
             ["windows"] = windows,
-            // What codes in the windows mean: whoever shows a tariff needs it.
+            // Clients need the code tables to display coded window values, such as tariffs.
             ["code_tables"] = new JsonObject(node.Pipeline.CodeTables.Select(table => KeyValuePair.Create(table.Key, (JsonNode?)new JsonObject(
                 table.Value.Select(code => KeyValuePair.Create(code.Key, (JsonNode?)code.Value)))))),
             ["results"] = new JsonObject(station.Results.Select(result => KeyValuePair.Create(result.Module, Parse(result.Json)))),
@@ -282,7 +284,7 @@ internal static class StationViews
 
     public static JsonNode? Parse(ReadOnlyMemory<byte> json) => JsonNode.Parse(json.Span, documentOptions: Deep);
 
-    // The modules whose outputs it has waited for: a batch is named after the record that began the wave.
+    // Returns the modules whose outputs the call waited for. A batch is named after the record that triggered the execution plan.
     private static IEnumerable<string> Before(PipelineConfiguration pipeline, in RecentOutcome answer)
     {
         var (topic, module) = (answer.BatchId.Split(':')[0], answer.Module);
@@ -292,7 +294,7 @@ internal static class StationViews
         return wave.Find(answer.Module)?.WaitsFor.Select(place => wave.Steps[place].Module.Name) ?? [];
     }
 
-    // What a call of the module would see now.
+    // Describes the topics that are currently available to a call of the module.
     private static JsonObject Module(PipelineConfiguration pipeline, ModuleConfiguration module, CapturedStation station, long nowMs)
     {
         var windows = station.Windows.Concat(station.Globals).ToDictionary(window => window.Topic, StringComparer.Ordinal);
@@ -330,7 +332,7 @@ internal static class StationViews
     private static List<(string Module, VersionScores? Totals)> ScoresOf(IEnumerable<StationForecast> forecasts) =>
         [.. forecasts.Select(forecast => (forecast.Module, forecast.Ledger.Totals))];
 
-    /// <summary>The required topics without data; empty: the module can be called.</summary>
+    /// <summary>Returns the required topics without data. The list is empty if the module can be called.</summary>
     public static List<string> Missing(ModuleConfiguration module, Predicate<string> has)
     {
         var missing = module.RequiredTopics.Where(topic => !has(topic)).ToList();
@@ -347,7 +349,7 @@ internal static class StationViews
 
     private static List<CapturedWindow> Globals(Shard shard) => shard.Globals.Values.Select(Capture).ToList();
 
-    /// <summary>A window as it is; one that cannot be shaped says why.</summary>
+    /// <summary>Captures a snapshot of a window. If shaping fails, the snapshot contains the reason.</summary>
     public static CapturedWindow Capture(TopicWindow window)
     {
         var captured = new CapturedWindow(window.Topic.Name, window.IsEmpty, window.SizeBytes, window.NewestTimeMs, null, null)

@@ -41,7 +41,7 @@ internal sealed class ClusterCommands(CliContext desk)
         return command;
     }
 
-    /// <summary>Ids of nodes, from a node on this machine, if one answers at once.</summary>
+    /// <summary>Returns node ids for shell completion, if a node on this machine responds immediately.</summary>
     public static IEnumerable<CompletionItem> NodeIds()
     {
         try
@@ -82,13 +82,13 @@ internal sealed class ClusterCommands(CliContext desk)
                 Span(Number(node["age_seconds"])) + " ago", Member(node),
             ]));
 
-        // In Akka's words, as the asked node sees it; a node of an earlier release tells of none.
+        // Uses Akka's terms, from the queried node's point of view. A node of an earlier release reports no membership.
         static string Member(JsonNode node) => node["member"] is null ? "-" : string.Join(", ", new[]
         {
             Text(node["member"]), IsTrue(node["leader"]) ? "leader" : "", IsTrue(node["oldest"]) ? "oldest" : "", IsUnreachable(node) ? "unreachable" : "",
         }.Where(word => word.Length > 0));
 
-        // What it last told of itself is no longer so.
+        // The last values that such a node reported are obsolete.
         static bool IsGone(JsonNode node) => Text(node["state"]) is "left" or "down";
     }
 
@@ -113,21 +113,21 @@ internal sealed class ClusterCommands(CliContext desk)
         var statuses = lines.ToDictionary(line => Text(line!["node"]), line => Text(line!["status"]), StringComparer.Ordinal);
         var absent = nodes.Select(node => (Node: Text(node!["node"]), Why: WhyAbsent(node, statuses.GetValueOrDefault(Text(node["node"]), Unreachable))))
             .Where(node => node.Why is not null).ToList();
-        // That such a one does not answer goes without saying.
+        // An absent node is not also reported as unreachable.
         var unwell = lines.Where(line => Text(line!["status"]) is var status && status is not ("healthy" or "-")
             && !(status == Unreachable && absent.Exists(node => node.Node == Text(line["node"]))))
             .SelectMany(line =>
                 (line!["problems"] is JsonArray { Count: > 0 } problems
                     ? problems.Select(Text)
                     : [Text(line["status"])]).Select(problem => (Node: Text(line["node"]), Problem: problem)));
-        // What all nodes wait for is one reason, and what keeps one from working likely the cause of the rest.
+        // A cause that all nodes share is one reason. Problems that make a node unhealthy come first, because they probably cause the others.
         var told = GroupByCause(unwell).ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
         List<string> reasons = [.. told[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. told[false]];
 
         var count = lines.Max(line => (int)Number(line!["shard_count"]));
         var owned = lines.SelectMany(line => line!["shards"] as JsonArray ?? []).Select(shard => (int)Number(shard)).ToHashSet();
         var orphans = Enumerable.Range(0, count).Where(shard => !owned.Contains(shard)).ToList();
-        // Shards that no node runs yet follow from what the nodes that start wait for.
+        // Shards that do not run yet are explained by whatever the starting nodes are waiting for.
         var isExplained = absent.Count == 0
             && lines.Any(line => Text(line!["status"]) == "starting" || line["waits_for"] is not null || Text(line["store"]) == "failing");
         if (orphans.Count > 0 && !isExplained) reasons.Add($"Not running on any reachable node: {Shards(orphans, count)}.");
@@ -176,7 +176,7 @@ internal sealed class ClusterCommands(CliContext desk)
                 : "none completed in the last minute");
 
     private static string? WhyAbsent(JsonNode node, string status) =>
-        // One that answers says itself what is wrong with it.
+        // A node that responds reports its own problems.
         Text(node["state"]) == "vanished" && status is Unreachable or "healthy"
             ? $"No heartbeat for {Span(Number(node["age_seconds"]))}. Check that the node is running and can reach its database. "
                 + $"If it will not return, run \"analytics cluster down {Text(node["node"])}\"."

@@ -14,7 +14,7 @@ internal sealed class ConfigCommands(CliContext desk)
 {
     private const string Root = "/api/v1/config";
 
-    // A pipeline reads some dozens of partitions.
+    // A pipeline reads dozens of partitions, which is too many to list.
     private const int OffsetsShown = 4;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 

@@ -13,7 +13,7 @@ internal sealed class DeadLetterCommands(CliContext desk)
 {
     private const string Root = "/api/v1/dead-letters";
 
-    // Bytes that are shown as text on a page for people.
+    // The maximum number of payload bytes in the human-readable output.
     private const int ShownMax = 2_000;
 
     // Replay and discard wait for one checkpoint per hundred dead letters.
@@ -191,7 +191,7 @@ internal sealed class DeadLetterCommands(CliContext desk)
             foreach (var option in (IEnumerable<Option>)[.. options, limit]) command.Add(option);
         }
 
-        /// <summary>What was given, by the API's names.</summary>
+        /// <summary>Returns the specified filters under their API names.</summary>
         public IReadOnlyList<(string Name, string Value)> Given(ParseResult parse) =>
             [.. options.Where(option => parse.GetValue(option) is not null).Select(option => (option.Name[2..], parse.GetValue(option)!))];
 

@@ -12,7 +12,7 @@ internal sealed class LogCommand(CliContext desk)
 {
     private const int DefaultLimit = 50, LimitMax = 10_000;
 
-    // Nodes' clocks differ: what one has just written may have a lower number than what another wrote before.
+    // Node clocks differ, so a new line of one node may have a lower number than an earlier line of another node.
     private const long SkewMicroseconds = 30_000_000;
 
     public Command Command()
@@ -35,7 +35,7 @@ internal sealed class LogCommand(CliContext desk)
             limit.Require(parse, LimitMax);
             var most = limit.Read(parse) ?? DefaultLimit;
             List<string> query = [];
-            // Lines show their level in capitals; who copies it from there means the same.
+            // Ignore case, because log lines show their level in upper case and users copy it from there.
             if (parse.GetValue(level) is { } lowest)
             {
                 if (!levels.Contains(lowest, StringComparer.OrdinalIgnoreCase))
@@ -91,7 +91,7 @@ internal sealed class LogCommand(CliContext desk)
     private static string Line(JsonNode line)
     {
         var time = DateTimeOffset.FromUnixTimeMilliseconds((long)Number(line["time"])).ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
-        // A trace of an exception keeps its lines; each of them without control characters.
+        // A stack trace keeps its line breaks. Control characters are replaced within each line.
         return $"{time}  {Text(line["level"]),-8}  {Text(line["node"]),-12} "
             + $" {string.Join("\n    ", Text(line["message"]).ReplaceLineEndings("\n").Split('\n').Select(line => Visible(line)))}";
     }

@@ -48,10 +48,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     private static readonly Option<string?> Key =
         new("--key") { Description = "Private key (PEM) of the client certificate. [default: the --certificate file]", HelpName = "FILE" };
 
-    /// <summary>An option that says which node is asked, and how to be known to it.</summary>
+    /// <summary>Returns true for an option that selects the node or authenticates to it.</summary>
     public static bool IsAccess(Option option) => option.Name == AddressName || option == Token || option == Ca || option == Certificate || option == Key;
 
-    /// <summary>Every command that asks a node gets the options of how to be known to it.</summary>
+    /// <summary>Adds the authentication options to every command that calls a node.</summary>
     public static void AddAccessOptions(Command command)
     {
         foreach (var below in command.Subcommands) AddAccessOptions(below);
@@ -59,20 +59,20 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         foreach (var option in (Option[])[Token, Ca, Certificate, Key]) command.Add(option);
     }
 
-    /// <summary>A client of the node that a command's options name, known to it as they say.</summary>
+    /// <summary>Creates a client with the address and the credentials in a command's options.</summary>
     public static HttpClient Connect(ParseResult parse, TimeSpan answerLimit) => Connect(
         parse.GetValue<string>(AddressName)!, parse.GetValue(Token) ?? Environment.GetEnvironmentVariable(TokenVariable),
         parse.GetValue(Ca), parse.GetValue(Certificate), parse.GetValue(Key), CliInvocation.Timeout(parse, answerLimit));
 
-    /// <summary>With the token of the environment, if there is one.</summary>
+    /// <summary>Creates a client with the token from the environment, if there is one.</summary>
     public static HttpClient Connect(string address, TimeSpan answerLimit) =>
         Connect(address, Environment.GetEnvironmentVariable(TokenVariable), null, null, null, answerLimit);
 
-    /// <exception cref="BadArgumentsException">The address is none, or a file cannot be used.</exception>
+    /// <exception cref="BadArgumentsException">The address is invalid, or a file cannot be used.</exception>
     public static HttpClient Connect(string address, string? token, string? ca, string? certificate, string? key, TimeSpan answerLimit)
     {
         if (key is not null && certificate is null) throw new BadArgumentsException("--key requires --certificate.");
-        // As an address a number alone would be an IPv4 address, and 8002 none that anybody means.
+        // A bare number such as 8002 would be parsed as an IPv4 address, which the user does not intend.
         if (address.Length > 0 && address.All(char.IsAsciiDigit))
             throw new BadArgumentsException($"{AddressName} {address}: The value must be HOST:PORT, such as 127.0.0.1:{address}.");
         var scheme = ca is null && certificate is null ? "http" : "https";
@@ -87,7 +87,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
                 Pem("--certificate", certificate, () => X509Certificate2.CreateFromPemFile(certificate, key)), null, offline: true);
         var http = new HttpClient(handler) { BaseAddress = uri, Timeout = answerLimit };
         if (string.IsNullOrWhiteSpace(token)) return http;
-        // What is no token cannot be sent, and must not be shown.
+        // An invalid token cannot be sent, and the message must not show it.
         if (!AccessOptions.IsBearer(token.Trim())) throw new BadArgumentsException($"--token: The value must be a JWT, or {AccessOptions.TokenForm}.");
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
         return http;
@@ -106,7 +106,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         }
     }
 
-    // What a station's records hold may be deep.
+    // A station's records may be deeply nested.
     private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
 
     private string reportedUnreachable = "";
@@ -127,7 +127,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
             using var answer = await request().ConfigureAwait(false);
             var text = await answer.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
-            // A verb may ask twice to show one picture: the same is said once, until all of them answer again.
+            // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.
             var nowSilent = answer.Headers.TryGetValues(ClusterRoutes.UnreachableHeader, out var silent)
                 ? string.Join(", ", silent.SelectMany(nodes => nodes.Split(',')))
                 : "";
@@ -136,12 +136,12 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
             reportedUnreachable = nowSilent;
             if (answer.IsSuccessStatusCode && body is not null) return body;
             var why = body is JsonObject failure ? failure["error"]?.ToString() ?? text : text;
-            // An order that fails without a word would look like one that has nothing to say.
+            // A command that fails silently would look like a command that has no output.
             if (string.IsNullOrWhiteSpace(why) || body is null)
                 why = $"The node at {http.BaseAddress} returned HTTP {(int)answer.StatusCode} without a reason. Retry, or try another node with --address.";
             if (answer.StatusCode == HttpStatusCode.Unauthorized) why = http.DefaultRequestHeaders.Authorization is null
                 ? $"The node at {http.BaseAddress} requires authentication. Use --token, {TokenVariable} or --certificate."
-                // Of a JWT the node says what is wrong with it.
+                // For a JWT, the node reports why it was rejected.
                 : answer.Headers.WwwAuthenticate.FirstOrDefault()?.Parameter is { Length: > 0 } wrong
                 ? $"The node at {http.BaseAddress} rejected the token (--token or {TokenVariable}): {wrong}"
                 : $"The node at {http.BaseAddress} rejected the token (--token or {TokenVariable}). Use a token from the node's http.tokens setting.";
@@ -169,10 +169,10 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
 
     private Task ReportAsync(string text) => error.WriteLineAsync(HelpText.AsTyped(text));
 
-    // The outer message may say no more than that there is an inner one.
+    // The outer message may only refer to the inner exception.
     private string Reason(HttpRequestException failure) => failure.InnerException switch
     {
-        // So ends a port with TLS a request without it.
+        // A TLS port ends a plaintext request in this way.
         _ when failure.HttpRequestError == HttpRequestError.ResponseEnded && http.BaseAddress is { Scheme: "http" } plain =>
             $"The server closed the connection, so it may require TLS. Try --address https://{plain.Authority}, and add --ca FILE if this machine does not "
             + "trust the server's certificate.",

@@ -107,10 +107,10 @@ internal sealed class ProgressCommands(CliContext desk)
         return command;
     }
 
-    // How long ago a number was that is no time, or one to come, nobody can say.
+    // An invalid or future timestamp has no age.
     private static string AgeOf(JsonNode? ms, DateTimeOffset now) => Number(ms) >= 0 && Number(ms) <= now.ToUnixTimeMilliseconds() ? Ago(ms, now) : "-";
 
-    // A node that does not answer, of which the database tells what it last knew.
+    // For a node that does not respond, the database supplies its last known values.
     private static string Stale(JsonNode line) =>
         IsTrue(line["stale"]) ? line["age_seconds"] is { } age ? $"as of {Span(Number(age))} ago" : "from the database" : "";
 

@@ -246,7 +246,7 @@ internal sealed class StationCommands(CliContext desk)
     private static IEnumerable<string> LastCalls(IReadOnlyList<JsonObject> answers)
     {
         if (answers.Select(answer => answer["batch_id"]).FirstOrDefault(batch => batch is not null)?.GetValue<string>() is not { } record) return [];
-        // The newest answer stands first, and two calls may begin in the same millisecond.
+        // The newest outcome comes first, and two calls may start in the same millisecond.
         var wave = answers.Where(answer => Text(answer["batch_id"]) == record).Reverse().OrderBy(answer => Number(answer["began"] ?? answer["time"])).ToList();
         var first = Number(wave[0]["began"] ?? wave[0]["time"]);
         static string Milliseconds(double ms) => ms < 1 ? "<1 ms" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
@@ -282,7 +282,7 @@ internal sealed class StationCommands(CliContext desk)
         if (singles.Count > 0) yield return "    " + Visible(string.Join("  ", singles));
     }
 
-    // A grid has a row per period and a value per gun, aligned lists the other way round: a series runs along the longer side.
+    // A grid has a row per period and a value per gun, and aligned lists are transposed. A series runs along the longer dimension.
     private static List<(string Title, JsonArray Values)> SeriesOf(string name, IReadOnlyList<JsonArray> rows)
     {
         var width = rows.Max(row => row.Count);

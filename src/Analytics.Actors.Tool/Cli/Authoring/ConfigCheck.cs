@@ -21,10 +21,10 @@ internal static class ConfigCheck
     private const int BadConfiguration = 2;
     private static readonly JsonWriterOptions Readable = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Checks the files, the node's with this process's environment.</summary>
-    /// <param name="pipelinePath">Null: the node's.</param>
-    /// <param name="nodeConfigPath">Null: the one that a node started here would take.</param>
-    /// <returns>0, or 2 where something is wrong.</returns>
+    /// <summary>Checks the pipeline file and the node configuration, which is read with this process's environment.</summary>
+    /// <param name="pipelinePath">Null selects the node's pipeline.</param>
+    /// <param name="nodeConfigPath">Null selects the configuration that a node started here would use.</param>
+    /// <returns>0, or 2 if there are problems.</returns>
     public static int Run(string? pipelinePath, string? nodeConfigPath, bool json, TextWriter output, TextWriter error) =>
         Run(pipelinePath, nodeConfigPath, NodeConfiguration.ProcessEnvironment(), json, output, error);
 
@@ -37,7 +37,7 @@ internal static class ConfigCheck
         List<ConfigurationProblem> problems = [.. pipeline.Problems, .. node.Problems], doubts = [.. pipeline.Configuration?.Warnings ?? []];
         if (pipeline.Configuration is { } read && node.Options is { } options)
         {
-            // A pipeline that is named alone may be for other nodes than one here.
+            // A pipeline that is specified without a node configuration may be meant for other nodes, so a mismatch is only a warning.
             (pipelinePath is null || node.IsChosen ? problems : doubts).AddRange(PipelineCheck.Compare(file, read, options));
             if (problems.Count == 0) problems.AddRange(CheckCode(file, read, options.Code));
         }
@@ -59,7 +59,7 @@ internal static class ConfigCheck
         return problems.Count > 0 ? BadConfiguration : Done;
     }
 
-    // Finds the modules' code, and loads it: only then it is known to be there with all that it needs.
+    // Finds and loads the modules' code. Only loading proves that the code and all its dependencies are present.
     private static IReadOnlyList<ConfigurationProblem> CheckCode(string pipelinePath, PipelineConfiguration pipeline, CodeOptions code)
     {
         var problems = new ConfigurationProblems(pipelinePath);

@@ -19,10 +19,11 @@ internal static class ConfigImport
     private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    /// <summary>Imports one file. Wrong arguments, or a result that would not start, are <see cref="BadArgumentsException"/>.</summary>
-    /// <param name="encoding">The file's, as the user names it; null: what its bytes say.</param>
-    /// <param name="environment">What may name the Python that reads a Python file; null: this process's.</param>
-    /// <returns>0.</returns>
+    /// <summary>Imports one file. Throws <see cref="BadArgumentsException"/> if the arguments are invalid or a node could not start with the result.</summary>
+    /// <param name="encoding">The file's encoding as the user specified it, or null to detect it.</param>
+    /// <param name="environment">The variables that may name the Python interpreter for reading a Python file. Null selects this process's
+    /// environment.</param>
+    /// <returns>Always 0.</returns>
     public static int Run(
         string file, string nodeFile, string pipelineFile, bool force, bool json, TextWriter output,
         string? encoding = null, IReadOnlyDictionary<string, string>? environment = null)
@@ -30,7 +31,7 @@ internal static class ConfigImport
         InputFiles.CheckEncoding(encoding);
         var problems = new ConfigurationProblems(file);
         var text = ConfigurationFile.ReadText(file, problems, encoding, hasOption: true);
-        // A Python file whose text is not understood may say itself in which encoding it is.
+        // A Python file that cannot be decoded may declare its own encoding.
         if (text is null && (!IsPython(file) || encoding is not null || problems.Errors[0].Path == "(file)")) throw Unreadable(problems);
         foreach (var written in new[] { nodeFile, pipelineFile })
         {
@@ -66,10 +67,10 @@ internal static class ConfigImport
         try
         {
             if (!IsPython(file)) return YamlTree.Read(text!);
-            // The same Python runs modules.
+            // Use the same interpreter that runs modules.
             var code = NodeConfiguration.Read(null, environment, []).Options?.Code ?? new CodeOptions();
             var python = CodeFinder.FindPython(null, code);
-            // What the file says of its encoding counts; where that is wrong, what its bytes say.
+            // The file's encoding declaration takes precedence. If it is wrong, the detected encoding applies.
             return (encoding is null ? PythonFile.Read(python, text is null ? File.ReadAllBytes(file) : Encoding.UTF8.GetBytes(text)) : null)
                 ?? (text is null ? null : PythonFile.Read(python, Encoding.UTF8.GetBytes(text), "utf-8"));
         }
@@ -79,7 +80,7 @@ internal static class ConfigImport
         }
     }
 
-    // What is written has to pass what a start looks at; the check reads a file.
+    // The output must pass the startup validation. That validation reads a file, so a draft is written first.
     private static void Write(
         string file, string nodeFile, string node, string pipelineFile, string pipeline, bool hasBrokers, IReadOnlyList<ImportRemark> remarks)
     {
@@ -89,7 +90,7 @@ internal static class ConfigImport
         try
         {
             File.WriteAllText(draft, node + "\n");
-            // Brokers that nobody can know yet are named at the start; everything else is checked now.
+            // Brokers that are not known yet are specified at startup. A placeholder lets everything else be validated.
             var options = NodeConfiguration.Read(draft, hasBrokers ? new() : new Dictionary<string, string> { [Brokers] = "named.later:9092" }, []);
             problems.AddRange(options.Problems.Select(problem => problem with { File = nodeFile }));
             if (read.Configuration is not null && options.Options is not null)

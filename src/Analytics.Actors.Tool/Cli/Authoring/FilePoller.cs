@@ -20,8 +20,8 @@ internal sealed class FilePoller(IReadOnlyList<string> folders, IReadOnlyList<st
         foreach (var (path, stamp) in Scan([], added)) known.TryAdd(path, stamp);
     }
 
-    /// <summary>Waits until a file is not as it was the last time, and no more is written to any.</summary>
-    /// <returns>One that was saved, or is gone.</returns>
+    /// <summary>Waits until a file has changed and all writes have stopped.</summary>
+    /// <returns>The path of a file that was saved or deleted.</returns>
     public async Task<string> NextAsync(TimeProvider time, CancellationToken cancellation)
     {
         while (true)
@@ -45,7 +45,7 @@ internal sealed class FilePoller(IReadOnlyList<string> folders, IReadOnlyList<st
         folders.Where(Directory.Exists).SelectMany(Code).Concat(files.OfType<string>().Where(File.Exists).Select(file => new FileInfo(file)))
             .DistinctBy(file => file.FullName).ToDictionary(file => file.FullName, file => (file.LastWriteTimeUtc, file.Exists ? file.Length : 0));
 
-    // What a virtual environment holds is nobody's own.
+    // Skips virtual environments, which contain no user code.
     private static FileSystemEnumerable<FileInfo> Code(string folder) =>
         new(folder, (ref FileSystemEntry entry) => (FileInfo)entry.ToFileSystemInfo(), Visible)
         {

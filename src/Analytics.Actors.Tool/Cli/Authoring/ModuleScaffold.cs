@@ -19,9 +19,10 @@ internal static class ModuleScaffold
     private static readonly string Version =
         typeof(ModuleScaffold).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
-    /// <param name="named">The pipeline file; null: the current directory's. Where it has none it gets a copy of the program's own configuration.</param>
-    /// <returns>What was written, and what to do next.</returns>
-    /// <exception cref="BadArgumentsException">The name or the file cannot be used; nothing was written.</exception>
+    /// <param name="named">The pipeline file, or null for the one in the current directory. If that has none, the program's bundled configuration is copied
+    /// there.</param>
+    /// <returns>A description of the written files and the next steps.</returns>
+    /// <exception cref="BadArgumentsException">The name or the file cannot be used. Nothing was written.</exception>
     public static string Write(string name, ModuleLanguage language, string? named, bool isVectorized = false)
     {
         var pipelineFile = named ?? InputFiles.LocalPipeline;
@@ -71,7 +72,7 @@ internal static class ModuleScaffold
             + $"Next steps:\n{string.Join('\n', next.Concat(NextSteps(name, pipelineFile, pipeline.Topics[topic])).Select(line => "  " + line))}";
     }
 
-    // Where there is no Python, nobody can tell.
+    // Returns false if Python is not installed, because the name cannot be checked then.
     private static bool IsTaken(string name)
     {
         try
@@ -89,7 +90,7 @@ internal static class ModuleScaffold
         }
     }
 
-    /// <summary>Puts an entry behind the brace that opens "modules" or "topics"; everything else of the file stays as it is.</summary>
+    /// <summary>Inserts an entry after the opening brace of "modules" or "topics". The rest of the file stays unchanged.</summary>
     internal static string AddEntry(string text, string section, string entry, bool hasOthers)
     {
         var bytes = Encoding.UTF8.GetBytes(text);
@@ -143,8 +144,8 @@ internal static class ModuleScaffold
         .. topic is { Name: Topic, IsDerived: false } ? ["analytics demo     # run it with simulated stations"] : Array.Empty<string>(),
     ];
 
-    // An installed program is gone with its next version, and elsewhere on the next machine: its packages are not. One that was built or
-    // unpacked has no packages, but its folder.
+    // An installed tool's folder changes with every version and machine, so projects refer to its packages. A built or unpacked tool has no packages, so
+    // projects refer to its folder.
     private static string FromPackage(string reference) => $"""
           <!-- This package comes from the same source as the analytics tool. If "dotnet nuget list source" does not show that source,
                add it with "dotnet nuget add source FOLDER". -->
@@ -163,12 +164,12 @@ internal static class ModuleScaffold
           </ItemGroup>
         """;
 
-    // The program has it already where the module runs.
+    // The program already provides this assembly at run time.
     private static string Core(string project) => ProgramName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Core" Version="{Version}" ExcludeAssets="runtime" """.TrimEnd())
         : FromProgram(project, """<Reference Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" />""");
 
-    // The test kit runs records as a node does, with all that lies beside one.
+    // The test kit runs records as a node does, so it needs all files of a node.
     private static string TestKit(string project) => ProgramName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Node" Version="{Version}" """.TrimEnd())
         : FromProgram(project,

@@ -17,7 +17,7 @@ internal sealed record ModuleUpload(
 {
     private const string Station = "station_id";
 
-    /// <summary>Where the window of event time begins that it is of; null: it is of none.</summary>
+    /// <summary>The start of the result's event-time window, or null if the result has no window.</summary>
     public string? Window { get; init; }
 
     /// <summary>The version of the module that computed the results. Uploads of earlier releases have none.</summary>
@@ -63,7 +63,7 @@ internal sealed record ModuleUpload(
         }
     }
 
-    /// <summary>What it says of one station; null where that is nothing.</summary>
+    /// <summary>Returns the upload filtered to one station, or null if the upload does not mention the station.</summary>
     public ModuleUpload? Of(string station)
     {
         if (Payload is not null) return Names(Payload, station) ? this : null;
@@ -98,7 +98,7 @@ internal sealed record ModuleUpload(
                 [], [], 1) { Window = window?["start"]?.ToString() };
         }
 
-        // "results" is the name in uploads of the format "legacy".
+        // The "legacy" upload format uses the name "results".
         if ((upload["stations"] ?? upload["results"]) is not JsonArray results || upload["batch_id"] is not { } batch) return null;
         var byStation = results.OfType<JsonObject>().Where(result => result[Station] is not null)
             .Select(result => KeyValuePair.Create(Text(result[Station]), WithoutStationId(result))).ToList();
@@ -106,7 +106,7 @@ internal sealed record ModuleUpload(
             Texts(upload["failed"]), Texts(upload["missing"]), byStation.Count);
     }
 
-    // Of a member that a module wrote twice the last one counts, as for most readers.
+    // If a module wrote a field twice, the last value wins, as in most JSON readers.
     private static JsonNode? Read(JsonElement value)
     {
         switch (value.ValueKind)

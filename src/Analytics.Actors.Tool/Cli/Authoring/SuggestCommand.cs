@@ -43,7 +43,7 @@ internal sealed class SuggestCommand
                 ? OfFile(parse, platform.PipelineFile(parse), given)
                 : await OfKafkaAsync(parse, platform, given, cancellation).ConfigureAwait(false);
             if (records.Count == 0) throw new BadArgumentsException($"{given} contains no records to sample.");
-            // Times without a zone are of the clock of the file that the declaration goes into.
+            // Times without a zone use the time zone of the file that receives the declaration.
             var clock = parse.GetValue(write) is not { } into ? pipeline.TimeZone
                 : (File.Exists(into) ? ConfigurationFile.ReadPipeline(into).Configuration?.TimeZone : null) ?? PipelineReader.DefaultTimeZone;
             var declared = parse.GetValue(write) is { } target && File.Exists(target) ? TopicsOf(target, InputFiles.Json(target)) : [];

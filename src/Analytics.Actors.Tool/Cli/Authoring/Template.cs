@@ -3,8 +3,8 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// <summary>Reads the embedded templates (folder Templates) for the files and scripts that the program generates.</summary>
 internal static class Template
 {
-    /// <param name="name">A module's, in the places of $NAME$, and as a type in those of $TYPE$.</param>
-    /// <param name="references">What a project refers to.</param>
+    /// <param name="name">The module name. It replaces $NAME$, and its type name replaces $TYPE$.</param>
+    /// <param name="references">The project references, which replace $REFERENCES$.</param>
     public static string Read(string file, string name = "", string references = "")
     {
         using var text = new StreamReader(typeof(Template).Assembly.GetManifestResourceStream($"{file}.txt")!);

@@ -56,7 +56,7 @@ internal sealed class TryCommand
     private readonly Command command;
     private readonly KafkaTarget.Options kafka;
 
-    // Standard input can be read once.
+    // Standard input can be read only once.
     private PastRecords? piped;
 
     public TryCommand(CliContext desk)
@@ -121,7 +121,7 @@ internal sealed class TryCommand
                 }
                 catch (Exception mistake) when (mistake is not OperationCanceledException)
                 {
-                    // The next save may mend it.
+                    // The next save may fix the error.
                     await error.WriteLineAsync(HelpText.AsTyped(mistake.Message)).ConfigureAwait(false);
                 }
 
@@ -148,7 +148,7 @@ internal sealed class TryCommand
         configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
         await using var modules = LocalModules.Load(configured, options.Code, error, options.WorkersOf, text =>
         {
-            // Why this one does not load is said once, at the end.
+            // A load failure of the requested module is reported once, at the end.
             if (!text.StartsWith($"Module {wanted} ", StringComparison.Ordinal)) error.WriteLine(text);
         });
         var module = modules.ByName.GetValueOrDefault(wanted)
@@ -176,7 +176,7 @@ internal sealed class TryCommand
                 }
                 catch (BadArgumentsException refused)
                 {
-                    // A module that is new is tried before the cluster has it.
+                    // Users try a new module before the cluster has it.
                     var called = configured.Modules[wanted];
                     var source = (called.TriggerTopics ?? called.Topics).MinBy(read => configured.Topics[read].OutputOf is null ? 0 : 1);
                     throw new BadArgumentsException(
@@ -238,9 +238,9 @@ internal sealed class TryCommand
         var begun = Stopwatch.GetTimestamp();
         try
         {
-            // On a thread of its own: code that does not end must not hold this one.
+            // Run on another thread, so that code that never returns cannot block this one.
             var call = Task.Run(() => module.CallAsync(input, cancellation).AsTask(), cancellation);
-            // Processes look after the time themselves.
+            // Worker processes enforce the timeout themselves.
             var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation).ConfigureAwait(false);
             if (view.StopsAtState && !result.State.IsEmpty) return null;
             var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;

@@ -34,7 +34,7 @@ internal static class BrokerCommand
         try
         {
             if (input is null) await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(false);
-            // The console's reader waits for a line on its caller's thread, whatever is cancelled meanwhile.
+            // The console reader blocks its caller's thread and ignores cancellation.
             while (await Task.Run(input!.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false) is { } line)
             {
                 if (string.IsNullOrWhiteSpace(line)) continue;
@@ -44,7 +44,7 @@ internal static class BrokerCommand
         }
         catch (OperationCanceledException)
         {
-            // Ctrl-C or SIGTERM: the broker and all that it held are gone.
+            // Ctrl-C or SIGTERM stops the broker and discards its data.
         }
 
         return CommandRoot.Done;

@@ -15,7 +15,7 @@ internal static class NodeCommand
 {
     private static async Task CancelAtEndAsync(TextReader input, CancellationTokenSource ended)
     {
-        // On a thread of the pool: reading a console holds its thread up.
+        // Read on the thread pool, because reading the console blocks the thread.
         await Task.Run(() =>
         {
             while (input.ReadLine() is not null)
@@ -28,12 +28,12 @@ internal static class NodeCommand
         }
         catch (ObjectDisposedException)
         {
-            // The node has stopped already.
+            // The node has already stopped.
         }
     }
 
-    /// <param name="input">The node stops when this ends; null: it does not matter.</param>
-    /// <param name="modules">Known beside the built-in ones.</param>
+    /// <param name="input">The node stops when this input ends. Null disables this.</param>
+    /// <param name="modules">Modules to register in addition to the built-in ones.</param>
     public static async Task<int> RunAsync(
         string? config, IReadOnlyList<string> settings, TextReader? input, TextWriter output, TextWriter error, CancellationToken stop,
         params IReadOnlyList<IModule> modules)

@@ -14,7 +14,7 @@ internal sealed record SimulateRequest(int Stations, double Rate, int Seed, Time
 /// <summary>The <c>simulate</c> command: produces the records of the demo's simulated stations to Kafka, for nodes that run elsewhere.</summary>
 internal static class SimulateCommand
 {
-    // Of a topic that is not there yet.
+    // The partition count of a topic that this command creates.
     private const int Partitions = 4;
     private const int UnacknowledgedMax = 10_000, RecordsAtOnce = 2_000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5), ReportInterval = TimeSpan.FromSeconds(10), Limit = TimeSpan.FromSeconds(10);
@@ -28,7 +28,7 @@ internal static class SimulateCommand
         var fleet = new StationFleet(new FleetOptions
         {
             StartMs = DemoFeed.NowMs, Stations = request.Stations, Seed = request.Seed, RecordsPerSecond = request.Rate, TimeZone = platform.Pipeline.TimeZone,
-            // Broken ones are the demo's: who tries something of his own looks for his own mistakes.
+            // Only the demo sends invalid records. Here they would distract users from their own errors.
             BadRecordEveryMs = 0,
         });
         var (begun, said) = (Stopwatch.StartNew(), Stopwatch.StartNew());
@@ -61,7 +61,7 @@ internal static class SimulateCommand
         }
         catch (OperationCanceledException)
         {
-            // Ctrl-C: what is under way is finished below.
+            // After Ctrl-C, the records in flight are flushed below.
         }
 
         var isFlushed = producer.Flush(Limit);
@@ -71,7 +71,7 @@ internal static class SimulateCommand
         return CommandRoot.Done;
     }
 
-    // Those that are missing stay when it ends: nodes may read them.
+    // Creates the missing topics. They remain after the command ends, because nodes may read them.
     private static async Task<Dictionary<string, int>> TopicsAsync(KafkaClientOptions kafka, TextWriter output, CancellationToken cancellation)
     {
         using var admin = new TopicAdmin(kafka);

@@ -12,9 +12,8 @@ internal sealed class StopSignals : IDisposable
     private readonly PosixSignalRegistration interrupt;
     private readonly bool ignoresInterrupts;
 
-    /// <param name="ignoresInterrupts">
-    /// Ctrl-C reaches every process of a terminal at once; one that another program started and ends leaves it to that.
-    /// </param>
+    /// <param name="ignoresInterrupts">True for a process that its parent starts and stops. Ctrl-C reaches all processes of a terminal at once, and such a
+    /// process leaves the shutdown to its parent.</param>
     public StopSignals(bool ignoresInterrupts = false)
     {
         this.ignoresInterrupts = ignoresInterrupts;
@@ -41,7 +40,7 @@ internal sealed class StopSignals : IDisposable
 
         if (stop.IsCancellationRequested) return;
         context.Cancel = true;
-        // On another thread: what listens may block, and the signals' own thread must be free for the second one.
+        // Cancel on another thread, because callbacks may block and the signal thread must stay free for the second signal.
         _ = stop.CancelAsync();
     }
 }

@@ -53,7 +53,8 @@ internal static class StoreCommands
         return CommandRoot.Done;
     }
 
-    /// <param name="renews">False for a store whose next program is an earlier one: it would not open what this one has renewed, and renews it itself.</param>
+    /// <param name="renews">False when rolling back to an earlier release. That release cannot open a store that this one has renewed, so it renews the
+    /// store itself.</param>
     public static async Task<int> RestoreAsync(string? config, IReadOnlyList<string> settings, bool renews, TextWriter output, CancellationToken stop)
     {
         if (!Console.IsInputRedirected) throw new BadArgumentsException("Provide the backup on standard input: analytics store restore < FILE");
@@ -92,7 +93,7 @@ internal static class StoreCommands
             throw new BadArgumentsException($"The number of shards must be between 1 and {NodeOptions.ShardsMax}, but is {shards}.");
         var options = Read(config, settings);
         var pipeline = InputFiles.Pipeline(options.Pipeline);
-        // What the client library tells of single connections is told as a whole where it ends the verb.
+        // The Kafka client's messages about single connections are suppressed. A failure that ends the command is reported as a whole.
         using var logging = LoggerFactory.Create(builder => builder.SetMinimumLevel(LogLevel.Warning).AddFilter("Analytics.Actors.Kafka", LogLevel.None)
             .AddProvider(new PlainLog(error)));
         var resharder = new Resharder(options, () => new NodePlan(options, pipeline).Dependencies(options.Store.Connect(), logging), TimeProvider.System);

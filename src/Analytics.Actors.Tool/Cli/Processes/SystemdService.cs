@@ -14,7 +14,7 @@ namespace Analytics.Actors.Tool.Cli.Processes;
 /// </summary>
 internal sealed class SystemdService : IAsyncDisposable
 {
-    // systemd wants a sign twice in the time after which it ends a service.
+    // systemd expects at least two keep-alives within this timeout.
     private const string WatchdogMicroseconds = "WATCHDOG_USEC";
     private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(5);
 
@@ -30,12 +30,12 @@ internal sealed class SystemdService : IAsyncDisposable
     {
         this.node = node;
         this.logger = logger;
-        // A process that somebody runs in a terminal is to end with it.
+        // A process that runs in a terminal must exit when the terminal closes, so it does not handle SIGHUP.
         if (notifier.IsEnabled || !HasTerminal()) hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnHangUp);
         notifyLoop = notifier.IsEnabled ? Task.Run(NotifyLoopAsync) : Task.CompletedTask;
     }
 
-    /// <summary>The node has started.</summary>
+    /// <summary>Reports that the node has started.</summary>
     public void Started() => started.TrySetResult();
 
     public async ValueTask DisposeAsync()

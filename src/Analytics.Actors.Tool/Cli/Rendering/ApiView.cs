@@ -19,12 +19,12 @@ internal sealed record CliContext(TimeProvider Time, bool IsRedrawn)
         IsInteractive = !Console.IsOutputRedirected && !Console.IsInputRedirected,
     };
 
-    /// <summary>The terminal's columns and lines; null: there is no end to them.</summary>
+    /// <summary>The terminal's width in columns, or null if it is unlimited. The height in lines works the same way.</summary>
     public int? Width { get; init; }
 
     public int? Height { get; init; }
 
-    /// <summary>How this program is called here.</summary>
+    /// <summary>The program name as the user typed it.</summary>
     public string Program { get; init; } = ProgramName.Typed;
 
     /// <summary>True if a user at a terminal can answer a prompt.</summary>
@@ -54,7 +54,7 @@ internal sealed class ApiView
     private readonly Option<double?>? watch;
     private readonly TimeSpan limit;
 
-    /// <param name="limit">How long an answer may take; null: half a minute.</param>
+    /// <param name="limit">The request timeout. Null means 30 seconds.</param>
     public ApiView(CliContext desk, Command command, bool isWatched = true, TimeSpan? limit = null)
     {
         this.desk = desk;
@@ -74,14 +74,16 @@ internal sealed class ApiView
 
     public bool AsJson(ParseResult parse) => parse.GetValue(json);
 
-    /// <summary>What nodes say, with commands as they are typed here, and without lines that the terminal would break within a word.</summary>
+    /// <summary>
+    /// Prepares text from a node for display. Commands get the program name that the user typed, and long lines are wrapped at word boundaries.
+    /// </summary>
     public string Fit(string text) => Screen.Fit(HelpText.AsTyped(text, desk.Program), desk.Width);
 
     public DateTimeOffset Now => desk.Time.GetUtcNow();
 
-    /// <summary>Asks, and shows; 1 where no node answered. While it is watched a node that does not answer is asked again.</summary>
-    /// <param name="show">The answer, for people.</param>
-    /// <param name="judge">The exit code of an answer; null: done.</param>
+    /// <summary>Queries a node and prints the response. Returns 1 if no node responded. With <c>--watch</c>, a failed query is retried.</summary>
+    /// <param name="show">Formats the response as human-readable text.</param>
+    /// <param name="judge">Returns the exit code for a response. Null means success.</param>
     public Task<int> ShowAsync(
         ParseResult parse, Func<NodeClient, CancellationToken, Task<JsonNode?>> ask, Func<JsonNode, string> show, CancellationToken cancellation,
         Func<JsonNode, int>? judge = null, bool isVerbatim = false) =>
@@ -107,7 +109,7 @@ internal sealed class ApiView
             }, cancellation).ConfigureAwait(false);
         });
 
-    /// <summary>Writes what is new every second, until Ctrl-C.</summary>
+    /// <summary>Writes new items every second until Ctrl-C.</summary>
     public Task<int> FollowAsync(ParseResult parse, Func<NodeClient, Task<bool>> writeNew, bool isOnce, CancellationToken cancellation) =>
         WithNodeAsync(parse, async node =>
         {
@@ -129,7 +131,7 @@ internal sealed class ApiView
         return await run(new NodeClient(http, parse.InvocationConfiguration.Error)).ConfigureAwait(false);
     }
 
-    /// <summary>What destroys something is done with --yes, or when somebody at a terminal says so.</summary>
+    /// <summary>Requires confirmation of a destructive action, either with --yes or at an interactive prompt.</summary>
     public async Task ConfirmAsync(ParseResult parse, bool isSaid, string question, CancellationToken cancellation)
     {
         if (isSaid) return;
@@ -141,7 +143,7 @@ internal sealed class ApiView
 
     public static Option<bool> YesOption() => new("--yes") { Description = "Do not ask for confirmation." };
 
-    /// <summary>Ctrl-C is how watching ends: nothing failed.</summary>
+    /// <summary>Runs until Ctrl-C, which is the normal way to stop watching and counts as success.</summary>
     public static async Task<int> UntilStoppedAsync(Func<Task> watching, CancellationToken cancellation)
     {
         try
@@ -158,14 +160,14 @@ internal sealed class ApiView
     private async Task DrawAsync(TextWriter output, string text, bool isJson)
     {
         if (isJson) await output.WriteLineAsync(text).ConfigureAwait(false);
-        // To the top left, and what an earlier picture left over is cleared; each line to its end.
+        // Move to the top left, and clear the remains of the previous frame: the rest of each line and everything below.
         else if (desk.IsRedrawn)
             await output.WriteAsync($"\u001b[H{Cut(text).Replace("\n", "\u001b[K\n", StringComparison.Ordinal)}\u001b[K\n\u001b[J").ConfigureAwait(false);
         else await output.WriteLineAsync($"{Now.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)}\n{text}\n").ConfigureAwait(false);
         await output.FlushAsync().ConfigureAwait(false);
     }
 
-    // A picture higher than the terminal would push its own beginning out, and leave pieces of itself behind.
+    // A frame taller than the terminal would scroll its first lines away and leave fragments behind.
     private string Cut(string text)
     {
         var lines = text.Split('\n');

@@ -20,10 +20,11 @@ internal static class Tables
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>
-    /// A table. Columns whose name begins with &gt; are numbers, and stand to the right. Where it is wider than the terminal, what all rows have in common
-    /// is said once, below them; then columns whose name ends with … are shortened, and those are left out whose name begins with ?, the last one first.
+    /// Renders a table. Columns whose name begins with &gt; are numeric and right-aligned. If the table is wider than the terminal, values that all rows
+    /// share are printed once below it. Then columns whose name ends with … are shortened, and columns whose name begins with ? are hidden, starting with
+    /// the last.
     /// </summary>
-    /// <param name="width">Null: the terminal's, where there is one.</param>
+    /// <param name="width">Null selects the terminal's width, if there is a terminal.</param>
     public static string Render(IReadOnlyList<string> columns, IEnumerable<IReadOnlyList<string>> rows, int? width = null)
     {
         var heading = columns.Select(column => column.Trim('?', '>', '…')).ToList();
@@ -51,7 +52,7 @@ internal static class Tables
         Shorten(ShortenedLeast);
         if (leftOut.Count > 0) below.Add($"Hidden columns: {string.Join(", ", leftOut.Select(column => heading[column]))} (widen the terminal or use --json)");
         var gap = Needed(Gap) > screen && Needed(1) <= screen ? 1 : Gap;
-        // A long text at the end is folded beside the rest, where that leaves it some words a line.
+        // A long text in the last column is wrapped within that column, if there is space for a few words per line.
         var room = (int)Math.Min(int.MaxValue, screen - Needed(gap) + widths[shown[^1]]);
         return string.Join('\n', cells.SelectMany(Lines).Concat(below.SelectMany(line => Screen.Wrap(line, screen, Indent))));
 
@@ -87,7 +88,7 @@ internal static class Tables
 
     public static string Json(JsonNode node) => node.ToJsonString(Readable);
 
-    /// <summary>A value as text; - where there is none.</summary>
+    /// <summary>Returns a value as text, or "-" if there is no value.</summary>
     public static string Text(JsonNode? value) => value?.ToString() is { Length: > 0 } text ? text : "-";
 
     public static string Count(JsonNode? value) => value is null ? "-" : Number(value).ToString("#,0.#", CultureInfo.InvariantCulture);
@@ -97,21 +98,21 @@ internal static class Tables
 
     public static bool IsTrue(JsonNode? value) => value?.GetValueKind() == JsonValueKind.True;
 
-    /// <summary>A time in ms since 1970, or as ISO 8601 has it, in UTC. Records may carry numbers that are none: these stand as they are.</summary>
+    /// <summary>Formats a time in Unix milliseconds or ISO 8601 as UTC. A number from a record that is not a valid time is printed unchanged.</summary>
     public static string Time(JsonNode? time) => time is null ? "-" : RecordTimestamp.Format(time.GetValueKind() == JsonValueKind.String
         ? DateTimeOffset.Parse(time.GetValue<string>(), CultureInfo.InvariantCulture).ToUnixTimeMilliseconds()
         : (long)Number(time));
 
-    /// <summary>How long ago a time in ms since 1970 was.</summary>
+    /// <summary>Formats the age of a time in Unix milliseconds.</summary>
     public static string Ago(JsonNode? ms, DateTimeOffset now) => ms is null ? "-" : Span((now.ToUnixTimeMilliseconds() - Number(ms)) / 1000);
 
-    /// <summary>How long it is until a time; how long ago it was where it has passed.</summary>
+    /// <summary>Formats the time remaining until a time, or its age if it has passed.</summary>
     public static string Until(JsonNode? ms, DateTimeOffset now) =>
         ms is null ? "-"
         : Number(ms) >= now.ToUnixTimeMilliseconds() ? "in " + Span((Number(ms) - now.ToUnixTimeMilliseconds()) / 1000)
         : Ago(ms, now) + " ago";
 
-    /// <summary>A span as its two largest units.</summary>
+    /// <summary>Formats a duration with its two largest units.</summary>
     public static string Span(double seconds) => Math.Max(0, seconds) switch
     {
         // Timestamps have a resolution of 1 ms, so a difference of zero means less than that.
@@ -133,8 +134,8 @@ internal static class Tables
     };
 
     /// <summary>
-    /// A series as one line of bars, the lowest value the lowest bar; what is no number is a gap. Longer ones are thinned to the highest of each
-    /// stretch.
+    /// Renders a series as one line of bars, scaled so that the lowest value has the lowest bar. A missing value is a gap. A longer series is downsampled
+    /// to the maximum of each interval.
     /// </summary>
     public static string Sparkline(IReadOnlyList<double?> series, int width = 56)
     {
@@ -150,7 +151,7 @@ internal static class Tables
         }));
     }
 
-    /// <summary>Without anything that would steer the terminal, and on one line unless its lines are to be kept.</summary>
+    /// <summary>Replaces the control characters that a terminal would interpret. The result is one line unless <paramref name="keepLines"/> is set.</summary>
     public static string Visible(string text, bool keepLines = false) =>
         string.Concat(text.Select(c => char.IsControl(c) && !(keepLines && c is '\n' or '\t') ? '\u00b7' : c));
 }

@@ -32,8 +32,8 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
 
     public void Dispose() => Node?.Dispose();
 
-    /// <param name="all">The topics that there are.</param>
-    /// <param name="remedy">What would make it.</param>
+    /// <param name="all">The existing topics.</param>
+    /// <param name="remedy">A sentence that explains how to create the topic.</param>
     public BadArgumentsException NoTopic(string topic, IEnumerable<string> all, string remedy = "") =>
         SourceOf(topic) is { } source ? new($"{topic} is a declaration of the pipeline and not a Kafka topic. Use its source, {source}.")
         : new($"Topic {topic} does not exist at {Kafka.BootstrapServers}, or this user is not authorized to see it.{remedy}"
@@ -52,7 +52,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
     internal sealed class Options
     {
         private const string Variable = "KAFKA_BOOTSTRAP_SERVERS";
-        // Where none runs, that is known at once; one that is busy takes its time.
+        // The node timeout can be long: the connection fails immediately if no node runs, but a busy node responds slowly.
         private static readonly TimeSpan NodeLimit = TimeSpan.FromSeconds(10), CompletionLimit = TimeSpan.FromMilliseconds(300), BrokerLimit =
             TimeSpan.FromSeconds(5);
 
@@ -97,11 +97,11 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             return (InputFiles.Pipeline(path), NodeConfiguration.CodeFor(path));
         }
 
-        /// <summary>The pipeline of a verb that asks neither brokers nor nodes.</summary>
+        /// <summary>Returns the pipeline for a command that queries neither brokers nor nodes.</summary>
         public PipelineConfiguration PipelineFile(ParseResult parse) => InputFiles.Pipeline(parse.GetValue(pipeline));
 
         /// <exception cref="BadArgumentsException">A file cannot be used.</exception>
-        /// <exception cref="BrokerUnavailableException">No broker answers within a few seconds, or none that can be used.</exception>
+        /// <exception cref="BrokerUnavailableException">No usable broker responds within a few seconds.</exception>
         public async Task<KafkaTarget> FindAsync(ParseResult parse, string client, CancellationToken cancellation, IReadOnlyList<string>? settings = null)
         {
             var environment = NodeConfiguration.ProcessEnvironment();
@@ -110,7 +110,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             var reading = NodeConfiguration.ReadWith(
                 parse.GetValue(pipeline), parse.GetValue(config), environment, named is null ? settings : [.. settings, $"kafka.bootstrapServers={named}"]);
             var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
-            // Somebody has chosen this configuration; the one that is taken by itself knows less than a node that runs.
+            // An explicitly chosen configuration takes precedence over a running node. The default configuration does not.
             var isChosen = named is not null || reading.IsChosen
                 || settings.Any(setting => setting.StartsWith("kafka.bootstrapServers=", StringComparison.OrdinalIgnoreCase));
             var http = NodeClient.Connect(parse, NodeLimit);
@@ -118,7 +118,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             if (cluster is null && parse.GetResult(address) is { Implicit: false })
                 throw new BadArgumentsException($"No node responds at {parse.GetValue(address)}, or authentication failed. Check --address and --token.");
             var servers = isChosen ? options.Kafka.BootstrapServers : cluster?["kafka"]?.ToString() ?? options.Kafka.BootstrapServers;
-            // Another cluster's node, which happens to run here, has nothing to say of this one.
+            // A local node that belongs to another cluster is ignored.
             var isOurs = cluster?["kafka"]?.ToString() is { } its && its.Split(',').Intersect(servers.Split(',')).Any();
             var kafka = options.ToKafkaClientOptions() with { BootstrapServers = servers, ClientId = client };
             var from = cluster is not null && !isChosen ? $"the node at {http.BaseAddress}" : named is null ? reading.File : null;
@@ -134,7 +134,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             };
         }
 
-        /// <summary>Names of the pipeline that a node on this machine runs, if one answers at once; else of the file that a node would take.</summary>
+        /// <summary>Returns names from the pipeline of a local node that responds immediately, or else from the default pipeline file.</summary>
         public static IEnumerable<CompletionItem> Names(Func<PipelineConfiguration, IEnumerable<string>> namesOf)
         {
             try
@@ -175,7 +175,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             ? (deployed, (long?)shown["version"] ?? 0)
             : null;
 
-        /// <summary>What a node's API says; null where no node answers, or none that tells this.</summary>
+        /// <summary>Returns the response of a node's API, or null if no node responds or the request fails.</summary>
         public static async Task<JsonNode?> AskAsync(HttpClient http, string what, CancellationToken cancellation)
         {
             try
@@ -189,7 +189,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
             }
         }
 
-        // The client library itself would wait for brokers for as long as it is let.
+        // Fails fast, because the client library would wait for brokers indefinitely.
         private static async Task RequireAsync(KafkaClientOptions kafka, string? from, TimeSpan probeLimit, CancellationToken cancellation)
         {
             var lastWords = "";

@@ -62,8 +62,8 @@ internal sealed class RecordsCommand
         return command;
     }
 
-    /// <summary>The newest records of a topic, the oldest first, and nothing but those that are wanted.</summary>
-    /// <exception cref="BadArgumentsException">There is no such topic.</exception>
+    /// <summary>Returns the latest records of a topic that match the filter, oldest first.</summary>
+    /// <exception cref="BadArgumentsException">The topic does not exist.</exception>
     public static async Task<IReadOnlyList<RecordLine>> ReadAsync(
         KafkaTarget platform, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error, CancellationToken cancellation)
     {
@@ -77,7 +77,7 @@ internal sealed class RecordsCommand
                 : $"None of the {(tail.IsTruncated ? "latest " : "")}records of {topic}{span} match the filter.").ConfigureAwait(false);
         }
 
-        // In a partition the order is that of its log, whatever times its records name.
+        // Records of one partition stay in log order, regardless of their timestamps.
         List<(long NewestMs, RecordLine Record)> ordered = [];
         foreach (var partition in newest.GroupBy(record => record.Place.Partition))
         {
@@ -145,7 +145,7 @@ internal sealed class RecordsCommand
         private readonly SplitRecord split = new();
         private readonly byte[] id = Encoding.UTF8.GetBytes(station);
 
-        /// <summary>The record, where it speaks of the station; of a list with many stations' items only those of this one.</summary>
+        /// <summary>Returns the record if it concerns the station. A list with items of several stations is reduced to this station's items.</summary>
         public LogRecord? Take(LogRecord record)
         {
             if (record.Key is { } key && key.Span.SequenceEqual(id)) return record;
@@ -181,7 +181,7 @@ internal sealed class RecordsCommand
             }
             catch (JsonException)
             {
-                // Nobody can tell what it speaks of.
+                // The station of an invalid JSON value is unknown.
             }
 
             return false;

@@ -112,22 +112,22 @@ internal sealed class ResultsCommand
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            // Ctrl-C is how following ends: nothing failed.
+            // Ctrl-C is the normal way to stop following.
         }
 
         return CommandRoot.Done;
 
         async Task WriteAsync(ModuleUpload upload)
         {
-            // Who asks for one station wants to see all of its results.
+            // The results of a single station are not truncated.
             var width = only is null ? Screen.Width : null;
             foreach (var line in asJson ? JsonLines(upload) : TextLines(upload, width))
                 await output.WriteLineAsync(line).ConfigureAwait(false);
         }
     }
 
-    // Stations for which its last call failed, as the cluster has them now: a batch names those that failed without the reason, and is not
-    // uploaded where all did.
+    // Asks the cluster for the stations whose last call failed. An upload lists failed stations without the reason, and a batch in which all stations
+    // failed is not uploaded.
     private static async Task<IEnumerable<(long TimeMs, string Station, string Reason)>> FailingAsync(
         KafkaTarget platform, string module, string? only, int most, CancellationToken cancellation)
     {
@@ -138,7 +138,7 @@ internal sealed class ResultsCommand
             .Where(call => only is null || call.Item2 == only).Take(most);
     }
 
-    // The newest uploads with so many results together; of the last one perhaps not all.
+    // Returns the newest uploads that together have this many results. The last upload may be truncated.
     private static IReadOnlyList<ModuleUpload> Cut(IReadOnlyList<ModuleUpload> uploads, int results)
     {
         List<ModuleUpload> cut = [];
@@ -243,7 +243,7 @@ internal sealed class ResultsCommand
     private static string Named(string what, IReadOnlyList<string> stations) => stations.Count == 0 ? ""
         : $"; {what}: {string.Join(", ", stations.Take(NamedMax))}{(stations.Count > NamedMax ? $" and {stations.Count - NamedMax} more" : "")}";
 
-    // What a module could not compute is null, and would hide the rest; --json has it.
+    // Null fields are values that the module could not compute. They are omitted because they would crowd out the others, but --json includes them.
     private static string Brief(JsonObject result) =>
         result.Count == 0
         ? "{}"

@@ -49,7 +49,7 @@ internal sealed class SendCommand
         TableOptions.AddTo(command);
         var platform = new KafkaTarget.Options(command);
         form.AcceptOnlyFromAmong("values", "records", "lines");
-        // What follows the topic is a file, which the shell knows itself.
+        // The argument after the topic is a file, which the shell completes itself.
         places.CompletionSources.Add(context => context.ParseResult.GetResult(places) is { } given
             && given.Tokens.Count > Math.Min(1, context.WordToComplete.Length)
             ? [] : KafkaTarget.Options.Names(KafkaTarget.TopicNames));
@@ -68,7 +68,7 @@ internal sealed class SendCommand
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
             var values = () => new RecordedLines(order.Name, topic, order.Form, isSent: true).Read(input.Open());
-            // A mistake on the last line is better known before the first one is sent.
+            // Validate the whole file first, so that an error on the last line is found before the first record is sent.
             var topics = file == "-" || input.Format != FileFormat.Json ? [] : Check(order, values());
             using var found = await platform.FindAsync(parse, "analytics-send", cancellation).ConfigureAwait(false);
             using var table = input.Format == FileFormat.Json
@@ -118,7 +118,7 @@ internal sealed class SendCommand
         return hasOtherKey ? table.Records().Select(row => row with { Key = null }) : table.Records();
     }
 
-    // The topics that the file is for.
+    // Validates the records and returns their topics.
     private static IReadOnlyCollection<string> Check(SendRequest order, IEnumerable<RecordedLine> records)
     {
         var count = 0;
@@ -170,7 +170,7 @@ internal sealed class SendCommand
         private readonly Dictionary<string, int> partitions = new(StringComparer.Ordinal);
         private readonly Lock gate = new();
 
-        // Under the gate: the clients' threads report there.
+        // The gate guards these fields, because the client's threads update them.
         private readonly SortedDictionary<string, long> sent = new(StringComparer.Ordinal);
         private readonly List<string> refused = [];
         private long refusedCount;
@@ -180,7 +180,7 @@ internal sealed class SendCommand
         public SendSession(KafkaTarget platform, SendRequest order, TextWriter output, TextWriter error)
         {
             (this.platform, this.order, this.output, this.error) = (platform, order, output, error);
-            // One request at a time: what is sent again after a failure does not overtake what follows it.
+            // Allow one request at a time, so that a retry cannot reorder records.
             var kafka = platform.Kafka with
             {
                 Producer =
@@ -190,23 +190,23 @@ internal sealed class SendCommand
             lookup = new PositionLookup(kafka, "none");
         }
 
-        /// <param name="topics">Those that are known before; others show as they come.</param>
+        /// <param name="topics">The topics that are known in advance. Other topics are looked up when their first record appears.</param>
         public async Task<int> RunAsync(IReadOnlyCollection<string> topics, Func<IEnumerable<RecordedLine>> records, CancellationToken cancellation)
         {
             foreach (var topic in topics) partitions[topic] = await FindTopicAsync(topic, cancellation).ConfigureAwait(false);
             Exception? wrong = null;
             try
             {
-                // Reading standard input holds its thread up, whatever is cancelled meanwhile.
+                // Reading standard input blocks its thread and ignores cancellation.
                 await Task.Run(() => SendAllAsync(records(), cancellation), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
             {
-                // Ctrl-C: what is under way is finished below.
+                // After Ctrl-C, the records in flight are flushed below.
             }
             catch (Exception line) when (line is BadArgumentsException or TopicException or BrokerUnavailableException)
             {
-                // What stood before it has been sent, and is told first.
+                // The preceding records have been sent, and are reported before the error.
                 wrong = line;
             }
 
@@ -292,7 +292,7 @@ internal sealed class SendCommand
             room.Release();
         });
 
-        // Brokers refuse all that travelled with a record that they do not take: only alone it shows which one that is.
+        // A broker rejects the whole batch that contains an invalid record. Resending each record alone identifies the invalid one.
         private bool SendSingly()
         {
             List<ReadyRecord> again;
@@ -307,7 +307,7 @@ internal sealed class SendCommand
             return true;
         }
 
-        // Stations have their shards' partitions in such topics. A record that names none is read all the same.
+        // In a keyed topic, a station's records belong in its shard's partition. A record without a station is still read.
         private string? StationOf(RecordedLine record, string topic)
         {
             if (platform.Pipeline.FindKafkaTopic(topic) is not { Keyed: true } declared) return null;
@@ -333,7 +333,7 @@ internal sealed class SendCommand
             var all = await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
             if (all.TryGetValue(topic, out var count))
             {
-                // Else its first records would wait for a second.
+                // Fetch the metadata first, because the topic's first records would otherwise wait for a second.
                 await producer.PrepareAsync([topic], MetadataTimeout).ConfigureAwait(false);
                 return count;
             }
@@ -348,7 +348,8 @@ internal sealed class SendCommand
             return wanted;
         }
 
-        // A node reads a topic that it has missed from its first record; one that is only starting may find it there, and begins where its "start" says.
+        // A running node reads a newly created topic from its first record. A node that is still starting may find the topic already there, and then begins
+        // at its "start" setting.
         private async Task AwaitReaderAsync(string topic, CancellationToken cancellation)
         {
             if (platform.Node is null || platform.Pipeline.FindKafkaTopic(topic) is null) return;

@@ -13,7 +13,7 @@ internal interface ITailItem
 {
     TailPosition Place { get; }
 
-    /// <summary>How many of what is counted it holds.</summary>
+    /// <summary>The number of results or records that the item contributes to the requested count.</summary>
     int Count { get; }
 }
 
@@ -48,19 +48,20 @@ internal sealed class TopicTail<T>(
     /// <summary>True if a partition has records in the requested range that the scan did not reach.</summary>
     public bool HasOlder => tails.Exists(tail => tail.From > tail.Low);
 
-    /// <summary>Those that there are, as far as this user may see them.</summary>
+    /// <summary>The existing topics that this user is authorized to see.</summary>
     public IEnumerable<string> Topics { get; private set; } = [];
 
-    /// <summary>The topic has no record, or none since then.</summary>
+    /// <summary>True if the topic has no records in the requested time range.</summary>
     public bool IsEmpty => tails.TrueForAll(tail => tail.Low == tail.High);
 
     /// <summary>
-    /// What is newest, that first, and holds at least so many together if there are so many; null where there is no such topic.
+    /// Returns the newest items, newest first, whose counts add up to at least <paramref name="least"/> if the topic has that many. Returns null if the
+    /// topic does not exist.
     /// </summary>
     /// <param name="sinceMs">The scan ends at the first offset with this time. Null scans back to the start of the topic.</param>
     /// <param name="untilMs">The scan begins shortly after this time, so the caller must still filter. Null begins at the end of the topic.</param>
-    /// <exception cref="TopicException">This user may not read it.</exception>
-    /// <exception cref="BrokerUnavailableException">The brokers do not answer in time.</exception>
+    /// <exception cref="TopicException">This user is not authorized to read the topic.</exception>
+    /// <exception cref="BrokerUnavailableException">The brokers do not respond in time.</exception>
     public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
     {
         var counts = await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
@@ -81,7 +82,7 @@ internal sealed class TopicTail<T>(
         consumer = new DataConsumer(kafka, $"{group}.{role}", new RangeSink(null, 0, 0, (_, _) => { }), role: role, rights: rights);
         for (var step = Math.Max(FirstStep, least); ; step = Math.Min(step * StepGrowth, ScannedMax))
         {
-            // Each partition may have all of the newest ones.
+            // Any single partition may contain all of the newest items.
             var wanting = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
             if (wanting.Count == 0) break;
             await Task.WhenAll(wanting.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
@@ -90,7 +91,7 @@ internal sealed class TopicTail<T>(
         return [.. tails.SelectMany(tail => tail.Found).OrderByDescending(found => found.Place)];
     }
 
-    /// <summary>What comes after <see cref="NewestAsync"/> has looked, until it is cancelled.</summary>
+    /// <summary>Yields the items that arrive after the scan of <see cref="NewestAsync"/>, until cancellation.</summary>
     public IAsyncEnumerable<T> FollowAsync(CancellationToken cancellation)
     {
         foreach (var tail in tails) Follow(tail.Partition, tail.High);
@@ -104,7 +105,7 @@ internal sealed class TopicTail<T>(
         schemas?.Dispose();
     }
 
-    // A topic that is made anew meanwhile begins anew.
+    // If the topic is re-created, reading restarts at offset 0.
     private void Follow(TopicPartition partition, long from)
     {
         _ = consumer!.Assign(partition, from, new RangeSink(schemas, from, long.MaxValue, Take, () => Follow(partition, 0)));
@@ -148,7 +149,7 @@ internal sealed class TopicTail<T>(
         public long Low => low;
         public long High { get; } = high;
 
-        /// <summary>All from here on has been read.</summary>
+        /// <summary>The offset from which all records have been read.</summary>
         public long From { get; set; } = high;
         public List<T> Found { get; } = [];
         public int Count { get; set; }
@@ -176,7 +177,7 @@ internal sealed class TopicTail<T>(
             if (last >= to - 1) done.TrySetResult();
         }
 
-        // A registry that does not answer leaves values as they are.
+        // If the schema registry does not respond, the values stay undecoded.
         private IReadOnlyList<LogRecord> Plain(IReadOnlyList<LogRecord> records)
         {
             if (schemas is null) return records;

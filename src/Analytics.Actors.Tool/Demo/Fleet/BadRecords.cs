@@ -19,13 +19,13 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
 
     public static BadRecordKind KindOf(int number) => (BadRecordKind)(number % KindCount);
 
-    /// <param name="first">A station that talks.</param>
-    /// <param name="second">Another one.</param>
+    /// <param name="first">An active station.</param>
+    /// <param name="second">Another active station.</param>
     public DemoRecord Make(BadRecordKind kind, SimulatedStation first, SimulatedStation second, long nowMs) => kind switch
     {
         BadRecordKind.NotJson => Whole(kind, ScheduleTopics.Meter, "not-json", "meterPower=12.5;unit=kW"u8, nowMs),
         BadRecordKind.CutJson => Whole(kind, ScheduleTopics.HostDcdc, "not-json", Cut(first, nowMs), nowMs),
-        // The list lies in a member that the topic does not know.
+        // The list is in a field that the topic does not declare.
         BadRecordKind.WrongEnvelope =>
             Whole(kind, ScheduleTopics.Weather, "wrong-envelope", payloads.List([first], nowMs, "forecasts", payloads.Weather), nowMs),
         BadRecordKind.MissingId =>
@@ -82,13 +82,13 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
         });
     }
 
-    // The record can be routed, and the station's window refuses the item: the part counts as applied.
+    // The record can be routed, but the station's window rejects the item. The station event counts as applied.
     private DemoRecord WrongFieldType(SimulatedStation station, long nowMs)
     {
         payloads.Json.WriteStartObject();
         if (station.IntegerId != 0) payloads.Json.WriteNumber("stationId"u8, station.IntegerId);
         else payloads.Json.WriteString("stationId"u8, station.Id);
-        // One text could be read as a list of one; this is a list in a way of its own.
+        // A plain string could be read as a list of one item, so this uses a nonstandard list format.
         payloads.Json.WriteString("gunNo"u8, "01,02");
         payloads.Json.WriteString("hostCode"u8, "H1");
         payloads.Json.WriteString("status"u8, "idle");
@@ -101,7 +101,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
         });
     }
 
-    // The whole history comes along, for a push replaces the window; one row in its middle has no readable time.
+    // The record contains the whole history, because a push replaces the window. One row within it has an unparsable time.
     private DemoRecord BadSendTime(SimulatedStation station, long nowMs)
     {
         const int rowsAfter = 5;

@@ -35,11 +35,11 @@ internal sealed class FastJsonWriter(int decimals = 0)
         buffer[length++] = (byte)'"';
     }
 
-    /// <summary>As stations write times: 2025-11-04 08:00:00.</summary>
+    /// <summary>Writes a time in the stations' format: 2025-11-04 08:00:00.</summary>
     public void WriteTime(ReadOnlySpan<byte> name, DateTime time)
     {
         Begin(name, 0);
-        // The Z behind it gives way to the quotation mark.
+        // The closing quotation mark overwrites the trailing Z.
         time.TryFormat(buffer.AsSpan(length + 1), out _, "u", CultureInfo.InvariantCulture);
         buffer[length] = buffer[length + 20] = (byte)'"';
         length += 21;
@@ -67,7 +67,7 @@ internal sealed class FastJsonWriter(int decimals = 0)
         for (var place = 100_000u; rest > 0 || length < least; rest %= place, place /= 10) buffer[length++] = (byte)('0' + (uint)rest / place);
     }
 
-    /// <summary>What was written since the last call.</summary>
+    /// <summary>Returns the bytes written since the last call.</summary>
     public byte[] Take()
     {
         var value = buffer[..length];
@@ -75,7 +75,7 @@ internal sealed class FastJsonWriter(int decimals = 0)
         return value;
     }
 
-    // The comma and the name that a value needs, and room for it, or for a number, and for what ends it.
+    // Writes the comma and the name before a value. Reserves space for the value or a number, and for the closing brackets.
     private void Begin(ReadOnlySpan<byte> name, int size)
     {
         if (buffer.Length < length + name.Length + size + 64) Array.Resize(ref buffer, 2 * (buffer.Length + size));

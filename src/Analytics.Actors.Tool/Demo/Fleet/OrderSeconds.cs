@@ -32,7 +32,9 @@ internal sealed class OrderSeconds
         count++;
     }
 
-    /// <summary>When the second closed in which an order acknowledged at <paramref name="ackMs"/> was; null where it is forgotten.</summary>
+    /// <summary>
+    /// Returns the closing time of the window that contained an order acknowledged at <paramref name="ackMs"/>, or null if that window has been evicted.
+    /// </summary>
     public long? ClosedAtMs(long ackMs)
     {
         for (var number = count - 1; number >= Math.Max(0, count - Kept); number--)

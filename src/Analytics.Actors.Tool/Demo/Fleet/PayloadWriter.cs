@@ -9,13 +9,13 @@ namespace Analytics.Actors.Tool.Demo.Fleet;
 /// </summary>
 internal sealed class PayloadWriter(int decimals = 0)
 {
-    // Cars that still charge carry this end, as the platforms' own orders do.
+    // The end time of a session that is still charging, as in the orders of real platforms.
     private const string NotEnded = "2070-01-02 08:00:01";
 
     private static readonly byte[][] FeeNo =
         [.. Enumerable.Range(1, 48).Select(position => Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"feeNo{position}")))];
 
-    // Half hours of the day by tariff kind, in the codes of the shipped pipeline: 00 sharp, 01 peak, 02 flat, 03 ebb, 04 other.
+    // The tariff kind of each half hour of the day, in the codes of the bundled pipeline: 00 sharp, 01 peak, 02 flat, 03 ebb, 04 other.
     private static readonly string[] Tariff =
     [
         .. Enumerable.Repeat("03", 14), .. Enumerable.Repeat("02", 4), .. Enumerable.Repeat("01", 4), .. Enumerable.Repeat("00", 4),
@@ -28,10 +28,10 @@ internal sealed class PayloadWriter(int decimals = 0)
 
     private readonly FastJsonWriter json = new(decimals);
 
-    /// <summary>The writer itself, for what differs from the usual; to be ended by <see cref="Take"/>.</summary>
+    /// <summary>The underlying writer, for unusual payloads. Finish the payload with <see cref="Take"/>.</summary>
     public FastJsonWriter Json => json;
 
-    /// <summary>What was written since the last call.</summary>
+    /// <summary>Returns the bytes written since the last call.</summary>
     public byte[] Take() => json.Take();
 
     public byte[] SingleItem(SimulatedStation station, long nowMs, Action<SimulatedStation, long> write)
@@ -40,7 +40,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         return Take();
     }
 
-    /// <summary>A list of one object per station; inside a member of an object where <paramref name="member"/> is given.</summary>
+    /// <summary>Writes a list with one object per station. If <paramref name="member"/> is given, the list is in that field of an object.</summary>
     public byte[] List(IEnumerable<SimulatedStation> stations, long nowMs, string? member, Action<SimulatedStation, long> write)
     {
         BeginList(member);
@@ -90,14 +90,14 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndObject();
     }
 
-    /// <summary>One row per hour up to the running one: <paramref name="hours"/> items of the list.</summary>
+    /// <summary>Writes <paramref name="hours"/> list items, one per hour, up to the current hour.</summary>
     public void Realtime(SimulatedStation station, long nowMs, int hours)
     {
         var newest = nowMs / 3_600_000;
         for (var hour = newest - hours + 1; hour <= newest; hour++) RealtimeRow(station, hour, null);
     }
 
-    /// <param name="sendTime">Written instead of the hour, for a row whose time cannot be read.</param>
+    /// <param name="sendTime">Replaces the hour, to create a row with an unparsable time.</param>
     public void RealtimeRow(SimulatedStation station, long hour, string? sendTime)
     {
         var usual = station.TypicalLoad(hour * 3_600_000);
@@ -125,7 +125,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         foreach (var power in peaks) json.WriteNumberValue(power);
         json.WriteEndArray();
         json.WriteEndObject();
-        // A few stations do not send the totals: their series must then be absent, not zero.
+        // A few stations omit the totals. Their series must then be absent and not zero.
         if (station.Index % 10 != 4)
         {
             json.WriteNumber("outputPowerPerStationAvg"u8, station.Rounded(average));
@@ -159,7 +159,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteString("weatherSituationYesterday"u8, Skies[(int)(station.Drift(nowMs - 86_400_000, 1, 86_400_000) * 4.99)]);
         json.WriteString("seasonTomorrow"u8, Seasons[station.LocalTime(nowMs + 86_400_000).Month % 12 / 3]);
         json.WriteString("weatherSituationTomorrow"u8, Skies[(int)(station.Drift(nowMs + 86_400_000, 1, 86_400_000) * 4.99)]);
-        // Not every weather service tells of irradiance; where it does, a day ahead.
+        // Only some weather services report irradiance. They report it up to a day ahead.
         if (station.Index % 5 != 3)
         {
             var last = nowMs / 3_600_000 + 24;
@@ -171,8 +171,8 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndObject();
     }
 
-    /// <summary>What a station says of a device, in a record of its own.</summary>
-    /// <param name="choice">Decides which one, where there are several.</param>
+    /// <summary>Writes the record of one device of a station.</summary>
+    /// <param name="choice">Selects the device if the station has several.</param>
     public void Device(string topic, SimulatedStation station, int choice, long nowMs)
     {
         switch (topic)
@@ -234,7 +234,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         Errors("acError"u8, 11);
         Errors("dcError"u8, 12);
         Errors("terminalError"u8, 13);
-        // Not every station has the newer member.
+        // Some stations lack this newer field.
         if (station.Index % 5 != 0) Errors("storageError"u8, 14);
         json.WriteEndObject();
 
@@ -273,7 +273,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndObject();
     }
 
-    /// <summary>Charges at night, gives in the evening.</summary>
+    /// <summary>Writes the state of a battery that charges at night and discharges in the evening.</summary>
     public void Storage(SimulatedStation station, int storage, long nowMs)
     {
         var hour = station.LocalTime(nowMs).Hour;
@@ -291,7 +291,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndObject();
     }
 
-    /// <summary>The PV power of each hour of a week, up to the running one.</summary>
+    /// <summary>Writes the hourly PV power of a week, up to the current hour.</summary>
     public void Pv(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
@@ -301,7 +301,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndObject();
     }
 
-    // A week of hours, the last one of them at the end.
+    // Writes a week of hourly values that ends with the given hour.
     private void Hours(ReadOnlySpan<byte> name, long last, Func<long, double> value)
     {
         json.WriteStartArray(name);
@@ -331,7 +331,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteNumber("otherServerFee"u8, 0);
         for (var position = 0; position < FeeNo.Length; position++)
         {
-            // Some stations leave positions out: they must stay holes, and shift nothing.
+            // Some stations omit positions. Those must remain missing values and must not shift the others.
             if (station.Index % 11 == 7 && position is 5 or 30) continue;
             json.WriteString(FeeNo[position], Tariff[(position + station.Index % 3) % Tariff.Length]);
         }
@@ -339,10 +339,12 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndObject();
     }
 
-    /// <summary>How many days <see cref="PastOrders"/> tells of, with one order each.</summary>
+    /// <summary>The number of days that <see cref="PastOrders"/> covers, with one order per day.</summary>
     public const int PastDays = 40;
 
-    /// <summary>What a platform has of a station when it is connected: sessions that ended on the days before, at its busy hours mostly.</summary>
+    /// <summary>
+    /// Writes the history that a platform has when a station is connected: sessions that ended on previous days, mostly in the station's busy hours.
+    /// </summary>
     public void PastOrders(SimulatedStation station, long nowMs)
     {
         for (var day = PastDays; day > 0; day--)
@@ -356,7 +358,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         }
     }
 
-    /// <summary>The state of one car: the members that the reference's orders show, and what chargers add to them.</summary>
+    /// <summary>Writes the state of one car, with the fields of the reference's orders and those that chargers add.</summary>
     public void Order(SimulatedGun gun, ChargingSession session, double soc, bool ended, long nowMs)
     {
         var power = gun.Station.Rounded(ended ? 0 : session.PowerAt(soc) * (0.97 + 0.03 * gun.Station.Drift(nowMs, 40 + gun.Index)));

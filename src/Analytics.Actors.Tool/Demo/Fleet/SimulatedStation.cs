@@ -9,13 +9,13 @@ internal sealed class SimulatedGun(SimulatedStation station, int index, string h
     public SimulatedStation Station { get; } = station;
     public int Index { get; } = index;
 
-    /// <summary>As stations write it: two digits.</summary>
+    /// <summary>The gun number as stations write it, with two digits.</summary>
     public string Number { get; } = (index + 1).ToString("00", CultureInfo.InvariantCulture);
     public string Host { get; } = host;
     public double RatedKw { get; } = ratedKw;
     public ChargingSession? Session { get; set; }
 
-    /// <summary>When the next car comes, where none is connected.</summary>
+    /// <summary>The arrival time of the next car, if no car is connected.</summary>
     public long NextArrivalMs { get; set; }
 }
 
@@ -61,7 +61,7 @@ internal sealed record StationPlan(int Hosts, string HostPrefix, int ModulesPerH
 /// </summary>
 internal sealed class SimulatedStation
 {
-    // Share of the installed power in use, by hour of the day.
+    // The share of the installed power in use, by hour of the day.
     private static readonly double[] City =
         [.10, .07, .05, .05, .06, .10, .18, .30, .38, .42, .48, .60, .66, .58, .50, .46, .45, .52, .62, .70, .66, .52, .34, .20];
 
@@ -81,8 +81,7 @@ internal sealed class SimulatedStation
         this.plan = plan;
         timeZone = options.TimeZone;
         seed = Noise.Mix((ulong)options.Seed * 0x9e3779b97f4a7c15 + (ulong)index);
-        // Ids as platforms have them: many 19-digit integers (written as JSON numbers), short integers, text, and text
-        // beyond ASCII.
+        // The ids resemble those of real platforms: many 19-digit integers (written as JSON numbers), short integers, ASCII text and non-ASCII text.
         (IntegerId, Id) = (index % 8) switch
         {
             0 or 3 => (1_734_000_000_000_000_001L + index * 7_919_000_003L, ""),
@@ -119,7 +118,7 @@ internal sealed class SimulatedStation
     public int Index { get; }
     public string Id { get; private set; }
 
-    /// <summary>The id as the JSON number that this station writes; 0 where it writes text.</summary>
+    /// <summary>The id as the JSON number that this station writes, or 0 if it writes a string.</summary>
     public long IntegerId { get; }
 
     /// <summary>The expectation for a record that is only about this station. The instance is shared, because most records are of this kind.</summary>
@@ -136,13 +135,13 @@ internal sealed class SimulatedStation
     public double GridCapacityKw { get; }
     public string MeterId { get; }
 
-    /// <summary>Never says anything.</summary>
+    /// <summary>True if the station never sends a record.</summary>
     public bool IsSilent { get; }
 
-    /// <summary>Starts late, and its timestamps lag by up to <see cref="LagMsMax"/>.</summary>
+    /// <summary>True if the station starts late and its timestamps lag by up to <see cref="LagMsMax"/>.</summary>
     public bool IsLate { get; }
 
-    /// <summary>From here on it says nothing more.</summary>
+    /// <summary>The time from which the station sends no more records.</summary>
     public long SilentFromMs { get; }
 
     /// <summary>The time from which the station sends records. The fleet sets it.</summary>
@@ -172,7 +171,7 @@ internal sealed class SimulatedStation
     /// <summary>Rounds a value to the precision of the station's devices.</summary>
     public double Rounded(double value) => Math.Round(value, plan?.Decimals ?? 1);
 
-    /// <summary>Average and peak power of a gun in one hour since 1970, kW.</summary>
+    /// <summary>Returns a gun's average and peak power in kW. The hour is counted from 1970.</summary>
     public (double Average, double Peak) HourOfGun(int gun, long hour, double usualLoad)
     {
         var noise = Noise.At(seed, (ulong)hour * 64 + (ulong)gun);
@@ -192,7 +191,9 @@ internal sealed class SimulatedStation
         return Noise.At(seed, key + (ulong)step) * (1 - between) + Noise.At(seed, key + (ulong)step + 1) * between;
     }
 
-    /// <summary>Irradiance of one hour since 1970, W/m2: a bell over the day, under clouds that come and go in three hours.</summary>
+    /// <summary>
+    /// Returns the irradiance in W/m2 for an hour counted from 1970. It follows a bell curve over the day, with cloud cover that changes every three hours.
+    /// </summary>
     public (double Direct, double Diffuse) Sun(long hour)
     {
         var height = Math.Sin(Math.PI * (LocalTime(hour * 3_600_000).Hour - 6) / 12.5);
@@ -200,7 +201,7 @@ internal sealed class SimulatedStation
         return height <= 0 ? (0, 0) : (Math.Round(850 * height * clear), Math.Round(height * (300 - 200 * clear)));
     }
 
-    /// <summary>PV power of one hour since 1970, kW.</summary>
+    /// <summary>Returns the PV power in kW for an hour counted from 1970.</summary>
     public double PvPower(long hour)
     {
         var (direct, diffuse) = Sun(hour);
@@ -220,6 +221,6 @@ internal static class Noise
         return value ^ (value >> 31);
     }
 
-    /// <summary>0.0 to 1.0.</summary>
+    /// <summary>Returns a value from 0.0 to 1.0.</summary>
     public static double At(ulong seed, ulong key) => (Mix(seed ^ Mix(key + 0x9e3779b97f4a7c15)) >> 11) * (1.0 / (1UL << 53));
 }

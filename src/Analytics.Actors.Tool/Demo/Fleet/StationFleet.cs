@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tool.Demo.Fleet;
 /// </summary>
 internal sealed class StationFleet
 {
-    // Of a thousand records; what remains to a thousand comes on the fleet's own schedule.
+    // The share of each topic per thousand records. The other topics follow the fleet's own schedule.
     private static readonly (string Topic, int Share)[] Mix =
     [
         (ScheduleTopics.CarOrder, 600), (ScheduleTopics.HostDcdc, 300),
@@ -40,7 +40,7 @@ internal sealed class StationFleet
         random = new Random(options.Seed);
         stations = [.. Enumerable.Range(0, options.Stations).Select(index => new SimulatedStation(options, index, random))];
         badRecords = new BadRecords(payloads, options);
-        // A car connects to every station's first gun, so that each has orders from the start; the others as usual.
+        // A car connects to every station's first gun, so that each station has orders from the start. The other guns follow the typical load.
         guns = [.. stations.Where(station => !station.IsSilent).SelectMany(station => station.Guns)];
         foreach (var gun in guns)
         {
@@ -61,12 +61,12 @@ internal sealed class StationFleet
     /// <summary>The ids of all stations that send records.</summary>
     public IEnumerable<string> ActiveStations => stations.Where(station => !station.IsSilent).Select(station => station.Id);
 
-    /// <summary>When the burst is over and the flow begins.</summary>
+    /// <summary>The time at which the initial burst ends and the steady flow begins.</summary>
     public long FlowFromMs => flowFromMs;
 
     /// <summary>
-    /// The records due up to <paramref name="nowMs"/> that were not given yet, at most <paramref name="count"/>, made one by
-    /// one as they are taken. Without a rate there is no end but the count.
+    /// Lazily generates the records that are due by <paramref name="nowMs"/> and have not been returned yet, at most <paramref name="count"/>. Without a
+    /// rate, only the count ends the sequence.
     /// </summary>
     public IEnumerable<DemoRecord> Next(long nowMs, int count = int.MaxValue)
     {
@@ -107,7 +107,7 @@ internal sealed class StationFleet
         ? flowFromMs + (long)(flowed * 1000 / options.RecordsPerSecond)
         : Math.Max(flowFromMs, Math.Max(lastDueMs, nowMs));
 
-    // Calendar, solar power, parameters, tariffs, weather, hosts, then the history, in that order: all that most modules wait for.
+    // Schedules the data that most modules wait for, in this order: calendar, solar power, parameters, tariffs, weather, hosts and history.
     private long ScheduleBurst()
     {
         var punctual = stations.Where(station => station is { IsSilent: false, IsLate: false }).ToArray();
@@ -135,7 +135,7 @@ internal sealed class StationFleet
             dueMs += 1 + group.Length * 5_000L * 1000 / options.BurstBytesPerSecond;
         }
 
-        // The first push comes in the burst; the following ones spread over the period.
+        // The first push is part of the burst. Later pushes are spread over the period.
         var groups = RealtimeGroups(members).ToArray();
         for (var index = 0; index < groups.Length; index++)
         {
@@ -171,7 +171,7 @@ internal sealed class StationFleet
         if (group.Count > 0) yield return [.. group];
     }
 
-    // An upper bound: the row's fixed members, and per gun its number and two powers.
+    // An upper bound: the row's fixed fields, plus the number and two power values of each gun.
     private long RealtimeBytes(SimulatedStation station) => options.PushHours * (250L + station.Guns.Count * 19L);
 
     private static SimulatedStation[] Active(SimulatedStation[] group, long nowMs) =>
@@ -205,7 +205,7 @@ internal sealed class StationFleet
     {
         var first = NextActive(ref badCursor, dueMs);
         var second = NextActive(ref badCursor, dueMs);
-        // With one station there is no second one to be a good neighbour: such kinds are left out.
+        // Kinds that need two different stations are skipped if only one is active.
         var kind = BadRecords.KindOf((int)badOnes++);
         if (first is null || second is null
             || (first == second && kind is BadRecordKind.MissingId or BadRecordKind.NullId or BadRecordKind.BooleanId or BadRecordKind.ItemNotObject))
@@ -225,7 +225,7 @@ internal sealed class StationFleet
         return null;
     }
 
-    // The topic that is owed most comes next: the mix holds over any stretch, not only on average.
+    // Picks the topic with the most credit, so that the mix holds over any interval and not only on average.
     private DemoRecord? NextOfFlow(long dueMs)
     {
         var most = 0;
@@ -235,7 +235,7 @@ internal sealed class StationFleet
             if (credits[topic] > credits[most]) most = topic;
         }
 
-        // At first each topic comes once, so that a slow demo shows them all.
+        // Each topic appears once at the start, so that a slow demo shows all of them.
         if (flowed <= Mix.Length) most = (int)flowed - 1;
         credits[most] -= 1_000;
         if (Mix[most].Topic == ScheduleTopics.CarOrder) return NextOrder(dueMs);
@@ -245,11 +245,11 @@ internal sealed class StationFleet
 
     private DemoRecord Device(string topic, SimulatedStation station, long dueMs)
     {
-        // A device is chosen by noise, so that every one of a station reports.
+        // The device is chosen randomly, so that all devices of a station report.
         var choice = random.Next(1 << 20);
         if (topic == ScheduleTopics.Pv && pvRecords++ % 4 == 3)
         {
-            // The newer form: a gateway tells of several stations in one record.
+            // In the newer format, a gateway reports several stations in one record.
             var group = stations.Skip(station.Index).Take(options.StationsPerList).Where(one => one.IsActiveAt(dueMs)).ToArray();
             return new DemoRecord(topic, null, dueMs, payloads.List(group, dueMs, "photovoltaicMessage", payloads.Pv), OneItemEach(group, 1));
         }
@@ -271,7 +271,7 @@ internal sealed class StationFleet
             return new DemoRecord(ScheduleTopics.CarOrder, gun.Station.Id, Timestamp(gun.Station, dueMs), payloads.Take(), gun.Station.SingleEvent);
         }
 
-        // A gateway sends several orders as a list; a station may be in it with more than one gun.
+        // A gateway sends several orders as a list. A station may appear in it with more than one gun.
         var parts = new List<ExpectedEvent>();
         var count = 2 + random.Next(options.StationsPerList - 1);
         payloads.BeginList(null);
@@ -301,7 +301,7 @@ internal sealed class StationFleet
             idle ??= gun;
         }
 
-        // Nobody charges anywhere: a car comes, for the fleet shall have something to say.
+        // If no gun is charging, a car arrives, so that the fleet always has an order to send.
         if (idle is not null) Connect(idle, nowMs, mustLast: false);
         return idle;
     }
@@ -323,14 +323,14 @@ internal sealed class StationFleet
             $"{gun.Station.LocalTime(startMs):yyyyMMddHHmmss}{gun.Station.Index:00000}{gun.Number}{sessions++:000000}");
         var battery = 40 + 5 * random.Next(13);
         var begin = 10 + random.Next(45);
-        // A car that is to be there all through the demo is a slow one with far to go.
+        // A car that must stay for the whole demo charges slowly from a low state of charge.
         gun.Session = mustLast
             ? new ChargingSession(serial, startMs, 10, 100, 100, 30)
             : new ChargingSession(serial, startMs, begin, Math.Min(100, begin + 25 + random.Next(40)), battery,
                 gun.RatedKw * (0.5 + 0.5 * random.NextDouble()));
     }
 
-    // The busier the hour, the sooner the next car.
+    // The busier the hour, the sooner the next car arrives.
     private void ScheduleArrival(SimulatedGun gun, long nowMs)
     {
         var meanMs = 20 * 60_000 / Math.Max(0.05, gun.Station.TypicalLoad(nowMs));

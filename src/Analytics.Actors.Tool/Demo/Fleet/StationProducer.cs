@@ -17,7 +17,7 @@ internal sealed class StationProducer(KafkaClientOptions kafka, Func<string, int
     private readonly PartitionProducer producer = new(kafka with { Producer = new Dictionary<string, string>(kafka.Producer) { ["linger.ms"] = LingerMs } });
     private readonly StickyPartitioner unkeyed = new();
 
-    /// <param name="done">Hears where the record is, and how it ended; see <see cref="PartitionProducer.Send"/>.</param>
+    /// <param name="done">Receives the record's partition and its outcome. See <see cref="PartitionProducer.Send"/>.</param>
     public void Send(DemoRecord record, Action<int, SendOutcome> done)
     {
         var partitions = partitionsOf(record.Topic);
@@ -27,10 +27,10 @@ internal sealed class StationProducer(KafkaClientOptions kafka, Func<string, int
             record.Value, [], record.TimestampMs, outcome => done(partition, outcome));
     }
 
-    /// <summary>Learns where these topics are: else the first records of each wait for up to a second.</summary>
+    /// <summary>Fetches the metadata of these topics. Otherwise, the first records of each topic wait for up to a second.</summary>
     public Task PrepareAsync(IEnumerable<string> topics, TimeSpan limit) => producer.PrepareAsync(topics, limit);
 
-    /// <summary>Waits until everything sent has its outcome.</summary>
+    /// <summary>Waits until every sent record has an outcome.</summary>
     public bool Flush(TimeSpan limit) => producer.Flush(limit);
 
     public void Dispose() => producer.Dispose();

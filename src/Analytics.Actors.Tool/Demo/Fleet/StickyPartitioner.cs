@@ -11,8 +11,8 @@ internal sealed class StickyPartitioner
 
     private readonly Dictionary<string, (int Partition, int Bytes)> current = new(StringComparer.Ordinal);
 
-    /// <summary>Where the topic's next record goes.</summary>
-    /// <param name="bytes">Of the record.</param>
+    /// <summary>Returns the partition for the topic's next record.</summary>
+    /// <param name="bytes">The size of the record.</param>
     public int Next(string topic, int partitions, int bytes)
     {
         var (partition, sent) = current.GetValueOrDefault(topic);

@@ -12,7 +12,7 @@ internal struct AcknowledgedRecord
     public Expectation Expectation;
     public long AckMs;
 
-    /// <summary>One bit per module: its batch of this record has been uploaded with every station accounted for.</summary>
+    /// <summary>One bit per module. A bit is set if the module's batch for this record has been uploaded with every station accounted for.</summary>
     public ulong CompleteModules;
 }
 
@@ -27,7 +27,7 @@ internal sealed class AcknowledgedRecords
 
     public bool HasDropped => droppedBelow > 0;
 
-    /// <summary>False where the offset was acknowledged before.</summary>
+    /// <summary>Adds a record. Returns false if the offset was already acknowledged.</summary>
     public bool Add(long offset, Expectation expectation, long ackMs, long keepMs)
     {
         if (ackMs > sweptAtMs + keepMs / 4)
@@ -42,13 +42,13 @@ internal sealed class AcknowledgedRecords
         return records.TryAdd(offset, new AcknowledgedRecord { Expectation = expectation, AckMs = ackMs });
     }
 
-    /// <summary>The record at an offset; a null reference where none is known.</summary>
+    /// <summary>Returns the record at an offset, or a null reference if it is unknown.</summary>
     public ref AcknowledgedRecord Find(long offset) => ref CollectionsMarshal.GetValueRefOrNullRef(records, offset);
 
-    /// <summary>Whether the offset may have been known and is forgotten by now.</summary>
+    /// <summary>Returns true if the offset may have been evicted.</summary>
     public bool IsDropped(long offset) => offset < droppedBelow;
 
-    /// <summary>The known places of one shard.</summary>
+    /// <summary>Returns the offsets of the known station events of one shard.</summary>
     public IEnumerable<EventOffset> PlacesOf(int shard, int shardCount)
     {
         foreach (var (offset, record) in records)

@@ -5,7 +5,7 @@ internal sealed class OpenBatch
 {
     public int Revision { get; set; }
 
-    /// <summary>Stations that had not answered yet: only these may appear in later revisions.</summary>
+    /// <summary>The stations that had no outcome yet. Only these may appear in later revisions.</summary>
     public HashSet<string> Missing { get; } = [];
     public long ReadMs { get; set; }
 }
@@ -27,10 +27,10 @@ internal static class BatchCheck
         return faults;
     }
 
-    /// <summary>The faults of an upload within its batch.</summary>
-    /// <param name="upload">One that <see cref="CheckFormat"/> found right.</param>
-    /// <param name="expected">The stations that the batch's record named.</param>
-    /// <param name="before">What earlier revisions left open; null before the first one.</param>
+    /// <summary>Returns the faults of an upload in relation to its batch.</summary>
+    /// <param name="upload">An upload that has passed <see cref="CheckFormat"/>.</param>
+    /// <param name="expected">The stations in the batch's record.</param>
+    /// <param name="before">The state after the earlier revisions, or null for the first revision.</param>
     public static IReadOnlyList<string> InBatch(Upload upload, IReadOnlyCollection<string> expected, OpenBatch? before)
     {
         var faults = new List<string>();
@@ -52,7 +52,7 @@ internal static class BatchCheck
         return faults;
     }
 
-    /// <summary>What is open after an upload; null where every station is accounted for.</summary>
+    /// <summary>Returns the batch's state after an upload, or null if every station is accounted for.</summary>
     public static OpenBatch? After(Upload upload, OpenBatch? before, long readMs)
     {
         var open = before ?? new OpenBatch();

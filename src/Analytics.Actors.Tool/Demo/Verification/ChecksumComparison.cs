@@ -8,11 +8,14 @@ namespace Analytics.Actors.Tool.Demo.Verification;
 /// <summary>What one shard reports as applied from one source partition: the number of station events and the XOR of their position hashes.</summary>
 internal readonly record struct AppliedChecksum(int Shard, string Topic, int Partition, long Count, ulong Hash)
 {
-    /// <summary>Of a shard's mark of a source partition, whatever its incarnation: the ledger sums them.</summary>
+    /// <summary>
+    /// Creates a checksum from a shard's deduplication offset for a source partition. The incarnation is ignored, because the ledger sums over
+    /// incarnations.
+    /// </summary>
     public static AppliedChecksum Of(ShardId shard, SourcePartition source, long count, ulong hash) =>
         new(shard.Value, source.Topic, source.Partition, count, hash);
 
-    /// <summary>Of a line of <c>/api/v1/marks</c>.</summary>
+    /// <summary>Creates a checksum from an entry of <c>/api/v1/marks</c>.</summary>
     public static AppliedChecksum Of(JsonNode mark) => new(
         (int)mark["shard"]!, (string)mark["topic"]!, (int)mark["partition"]!, (long)mark["applied_count"]!,
         ulong.Parse((string)mark["applied_hash"]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
@@ -40,7 +43,7 @@ internal sealed record ChecksumMismatch(ChecksumKey Key, EventChecksum Expected,
 /// </summary>
 internal static class ChecksumComparison
 {
-    /// <summary>The known places of one shard and source partition, and whether those are all.</summary>
+    /// <summary>Returns the known event offsets of one shard and source partition, and whether they are complete.</summary>
     public delegate (IEnumerable<EventOffset> Places, bool AreAll) PlacesOf(ChecksumKey key);
 
     public static IReadOnlyList<ChecksumMismatch> Compare(
@@ -59,7 +62,7 @@ internal static class ChecksumComparison
         return differences;
     }
 
-    /// <summary>Marks of one shard and partition (several incarnations, several logs) as one witness; only of these topics.</summary>
+    /// <summary>Combines the checksums of each shard and partition across incarnations and logs. Only source topics are included.</summary>
     public static Dictionary<ChecksumKey, EventChecksum> Sum(IEnumerable<AppliedChecksum> marks, Func<string, bool> isSource)
     {
         var sum = new Dictionary<ChecksumKey, EventChecksum>();
@@ -85,7 +88,7 @@ internal static class ChecksumComparison
         }
         else if (more is 1 or -1)
         {
-            // One missing or one repeated part changes the XOR by exactly its own hash.
+            // One missing or duplicated event changes the XOR by exactly its own hash.
             var hash = should.Hash ^ was.Hash;
             var (known, areAll) = places(key);
             var found = known.Where(place => place.Hash() == hash).Take(1).ToArray();
@@ -95,7 +98,7 @@ internal static class ChecksumComparison
             }
             else if (areAll && more < 0)
             {
-                // No single missing part explains the difference: at least two are missing, and something else came once too often.
+                // No single missing event explains the difference, so at least two are missing and another was duplicated.
                 lost++;
                 duplicated++;
             }

@@ -7,7 +7,7 @@ internal readonly record struct DeadLetterKey(string Topic, int Partition, long 
 {
     public override string ToString() => $"{Topic}:{Partition}:{Offset}, item {Index}: {Code}";
 
-    /// <summary>Reads a record of the dead-letter topic; false where it is not one.</summary>
+    /// <summary>Parses a record of the dead-letter topic. Returns false if it is not a dead letter.</summary>
     public static bool TryRead(ReadOnlySpan<byte> value, out DeadLetterKey key)
     {
         key = default;
@@ -37,7 +37,7 @@ internal sealed record DeadLetterDifferences(
 /// <summary>Compares the dead letters that invalid records must cause with the dead letters read back from Kafka.</summary>
 internal static class DeadLetterComparison
 {
-    /// <param name="read">With how often each was read.</param>
+    /// <param name="read">The dead letters that were read, with the number of times each was read.</param>
     public static DeadLetterDifferences Compare(IReadOnlySet<DeadLetterKey> expected, IReadOnlyDictionary<DeadLetterKey, int> read) => new(
         [.. expected.Where(key => !read.ContainsKey(key))],
         [.. read.Keys.Where(key => !expected.Contains(key))],

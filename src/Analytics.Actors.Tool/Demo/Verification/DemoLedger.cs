@@ -18,7 +18,7 @@ internal sealed class DemoLedger
 {
     private const int ExamplesKept = 10, ExamplesShown = 20;
 
-    // No record's fault: a result that came after the deadline of its batch, on a machine that was too busy.
+    // The reason code of a result that arrived after its batch's deadline. It indicates an overloaded machine and not an invalid record.
     private const string LateAnswer = "late-answer";
     private const int DeadLettersKept = 200_000;
     private const int PendingKept = 200_000;
@@ -47,8 +47,8 @@ internal sealed class DemoLedger
     private long lateAnswers;
     private long produceFailed, faultCount, waitingCount, sweptAtMs;
 
-    /// <param name="pipeline">Says which modules are enabled, what they require and where they upload.</param>
-    /// <param name="shardCount">N, for a station's shard.</param>
+    /// <param name="pipeline">Defines the enabled modules, their required topics and their output topics.</param>
+    /// <param name="shardCount">The number of shards, which determines a station's shard.</param>
     public DemoLedger(PipelineConfiguration pipeline, int shardCount)
     {
         this.pipeline = pipeline;
@@ -61,7 +61,7 @@ internal sealed class DemoLedger
         foreach (var module in modules) modulesByOutput[module.Configuration.OutputTopic] = module;
     }
 
-    /// <summary>How long records and outputs are remembered, ms.</summary>
+    /// <summary>How long records and outputs are kept, in milliseconds.</summary>
     public long KeepMs { get; init; } = 600_000;
 
     /// <summary>The end of the warm-up. The report shows the latencies that start from this time on separately.</summary>
@@ -98,7 +98,7 @@ internal sealed class DemoLedger
         public OrderSeconds? Orders { get; set; }
     }
 
-    /// <summary>A record is in Kafka. To be called once per record, from the producer's report.</summary>
+    /// <summary>Records that Kafka has acknowledged a record. Call this once per record, from the producer's delivery report.</summary>
     public void Acknowledged(DemoRecord record, int partition, long offset, long ackMs)
     {
         lock (gate)
@@ -139,7 +139,7 @@ internal sealed class DemoLedger
         }
     }
 
-    /// <summary>A record could not be written: whether it is in Kafka is unknown, so the books cannot balance.</summary>
+    /// <summary>Records a failed delivery. The record may or may not be in Kafka, so the ledger cannot be reconciled.</summary>
     public void ProduceFailed(DemoRecord record, string reason)
     {
         lock (gate)
@@ -149,7 +149,7 @@ internal sealed class DemoLedger
         }
     }
 
-    /// <summary>A record of an output topic was read back.</summary>
+    /// <summary>Checks a record that was read back from an output topic.</summary>
     public void UploadRead(UploadRecord record)
     {
         lock (gate)
@@ -168,7 +168,7 @@ internal sealed class DemoLedger
             }
 
             uploadsRead++;
-            // An empty record holds nothing to compare.
+            // An empty record has nothing to compare.
             if (record.Value.IsEmpty) return;
             // A batch handler chooses the format of its uploads.
             if (module.Configuration.Handler is not null)
@@ -184,7 +184,7 @@ internal sealed class DemoLedger
                 return;
             }
 
-            // A module without batches, or a call that no record of a batch asked for (an interval, global data).
+            // The module has no batches, or an interval or global data triggered the call instead of a batch's record.
             if (upload.SingleStation is not null || module.Configuration.Batch.Kind == BatchKind.None)
             {
                 if (upload.SingleStation is null || upload.Module != module.Configuration.Name || !upload.HasTimestamp)
@@ -204,16 +204,16 @@ internal sealed class DemoLedger
             }
 
             if (Check(upload, module, record.ReadMs) || waitingCount >= PendingKept) return;
-            // The acknowledgement may still be on its way from the producer's thread.
+            // The producer's thread may not have reported the acknowledgement yet.
             ref var list = ref CollectionsMarshal.GetValueRefOrAddDefault(waiting, upload.BatchId, out _);
             (list ??= []).Add((upload, module, record.ReadMs));
             waitingCount++;
         }
     }
 
-    /// <summary>A dead letter was read back.</summary>
-    /// <param name="origin">Its header <c>aa-origin</c>, where it has one: a repeat of the same entry is then recognised.</param>
-    /// <param name="topic">The topic in which it was read, for the repeats.</param>
+    /// <summary>Records a dead letter that was read back.</summary>
+    /// <param name="origin">The <c>aa-origin</c> header, if present. It identifies a duplicate of the same outbox entry.</param>
+    /// <param name="topic">The topic from which the dead letter was read, for duplicate detection.</param>
     public void DeadLetterRead(DeadLetterKey key, string? origin = null, string topic = "")
     {
         lock (gate)
@@ -452,7 +452,7 @@ internal sealed class DemoLedger
         resultsRead += resulted.Count;
         foreach (var id in resulted)
         {
-            // A station that no record named is a fault of its batch, found there.
+            // The batch check reports a station that appeared in no record.
             if (!stations.TryGetValue(id, out var station)) continue;
             station.Called |= module.Bit;
             Arrived(station, record.Topic, record.ReadMs);
@@ -466,7 +466,7 @@ internal sealed class DemoLedger
         foreach (var (upload, module, readMs) in uploads) Check(upload, module, readMs);
     }
 
-    /// <summary>Holds an upload against its batch; false where the record that opened it is not known yet.</summary>
+    /// <summary>Checks an upload against its batch. Returns false if the record that opened the batch is not known yet.</summary>
     private bool Check(Upload upload, LedgerModule module, long readMs)
     {
         var batchId = upload.BatchId!;
@@ -482,7 +482,7 @@ internal sealed class DemoLedger
         var second = trigger.IndexOf(':');
         if (second < 0)
         {
-            // It follows from a result that no record asked for, or from one that others wrote.
+            // The batch comes from a result that no record triggered, or from a result that another producer wrote.
             if (Origin.TryParse(trigger.ToString(), out _)) uploadsUnchecked++;
             else Fault("a batch_id identifies neither a record nor an origin", batchId);
             return true;
@@ -553,7 +553,7 @@ internal sealed class DemoLedger
     private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record, long readMs, bool isChained)
     {
         var (startMs, isBurst) = (record.AckMs, record.Expectation.IsBurst);
-        // Stations that answered with nothing may be called missing too: only one that was waited for ended by deadline.
+        // Stations without a result may also be listed as missing. Only a batch that lasted until its deadline has timed out.
         if (upload.Revision > 1 || (upload.Missing!.Count > 0 && readMs - startMs >= module.Configuration.Batch.DeadlineMs))
         {
             latency.Deadline.Add(readMs - startMs);
@@ -567,7 +567,7 @@ internal sealed class DemoLedger
         foreach (var id in named)
         {
             var station = Station(id);
-            // The record that completed a trigger is the later one of the batch's own and the last that was required.
+            // A trigger is completed by the batch's own record or by the last required record, whichever is later.
             if (station.ReadyAtMs[module.Index] is not { } readyAtMs)
             {
                 latency.Incomplete.Add(readMs - startMs);
@@ -576,7 +576,7 @@ internal sealed class DemoLedger
 
             fromMs = Math.Max(fromMs, readyAtMs);
             if (!isOrders) continue;
-            // The second was forgotten before its upload came.
+            // The order's window was evicted before its upload arrived.
             if (station.Orders?.ClosedAtMs(startMs) is not { } closedAtMs) return;
             fromMs = Math.Max(fromMs, closedAtMs);
         }

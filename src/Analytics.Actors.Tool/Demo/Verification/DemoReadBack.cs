@@ -11,7 +11,7 @@ internal sealed class DemoReadBack(DemoLedger ledger, string deadLetterTopic) : 
 {
     private readonly List<string> failures = [];
 
-    /// <summary>Partitions that could not be read to their end.</summary>
+    /// <summary>Describes the partitions and dead letters that could not be read.</summary>
     public IReadOnlyList<string> Failures
     {
         get { lock (failures) return [.. failures]; }

@@ -12,10 +12,10 @@ internal sealed record LedgerCheck(string Name, bool Passed, string Detail);
 /// <param name="CalledStations">Ready stations that have a result in one of the module's uploads.</param>
 internal sealed record ModuleReport(string Module, int ReadyStations, int CalledStations)
 {
-    /// <summary>The least share with which a demo passes.</summary>
+    /// <summary>The minimum share with which a demo passes.</summary>
     public const double Least = 0.95;
 
-    /// <summary>1.0 where no station was ready: then there was nothing to call.</summary>
+    /// <summary>The share of ready stations that were called. It is 1.0 if no station was ready.</summary>
     public double CalledShare => ReadyStations == 0 ? 1 : Math.Round((double)CalledStations / ReadyStations, 4);
 
     /// <summary>The outcomes of the batch handler's calls, or null without a handler. The demo cannot find the stations in a handler's payloads.</summary>
@@ -29,26 +29,26 @@ internal sealed record UploadFault(string Fault, long Count, IReadOnlyList<strin
 /// <summary>The latency histograms of a demo, one per kind of batch.</summary>
 internal sealed class LatencyDetails
 {
-    /// <summary>Batches of all records but orders: from the acknowledgement of the record that completed the trigger.</summary>
+    /// <summary>The batches of all records except charging orders, measured from the acknowledgement of the record that completed the trigger.</summary>
     public LatencyHistogram Events { get; } = new();
 
-    /// <summary>Batches of orders: from the closing of the order's second (see <see cref="OrderSeconds"/>).</summary>
+    /// <summary>The batches of charging orders, measured from the closing of the order's one-second window. See <see cref="OrderSeconds"/>.</summary>
     public LatencyHistogram Orders { get; } = new();
 
-    /// <summary>Batches of modules that wait for others: from the same moment as those.</summary>
+    /// <summary>The batches of dependent modules, measured from the same time as the modules that they wait for.</summary>
     public LatencyHistogram Chained { get; } = new();
 
-    /// <summary>Batches that ended by deadline, and late revisions.</summary>
+    /// <summary>The batches that timed out, and late revisions.</summary>
     public LatencyHistogram Deadline { get; } = new();
 
-    /// <summary>Batches with a station that was called although something required was still missing: their wait is intended.</summary>
+    /// <summary>The batches with a station that was called while a required topic was still missing. Their delay is intended.</summary>
     public LatencyHistogram Incomplete { get; } = new();
 
     /// <summary>The latencies of events and orders that start after the warm-up, including bursts. See <see cref="DemoLedger.SteadyFromMs"/>.</summary>
     [JsonIgnore]
     public LatencyHistogram Steady { get; } = new();
 
-    /// <summary>Events and orders together: the demo's latency.</summary>
+    /// <summary>Returns events and orders combined, which is the demo's overall latency.</summary>
     public LatencyHistogram All()
     {
         var all = new LatencyHistogram();

@@ -20,10 +20,10 @@ internal sealed record Upload
     public IReadOnlyList<string>? Missing { get; init; }
     public int? Revision { get; init; }
 
-    /// <summary>The station of a single result (a module without batches); null for a batch.</summary>
+    /// <summary>The station of a single result from a module without batches, or null for a batch.</summary>
     public string? SingleStation { get; init; }
 
-    /// <summary>Reads either format (<c>stations</c>, or <c>results</c> as older consumers have it); the fault where it is neither.</summary>
+    /// <summary>Parses either upload format: <c>stations</c>, or the legacy <c>results</c>. Returns a fault if the value is neither.</summary>
     public static (Upload? Upload, string? Fault) Read(ReadOnlyMemory<byte> value)
     {
         try
@@ -65,7 +65,7 @@ internal sealed record Upload
 
     private static int? Number(JsonElement value) => value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) ? number : null;
 
-    // Station ids, or objects that carry one as station_id; null where an element has none.
+    // Reads a list of station ids, or of objects with a station_id. Returns null if an element has no id.
     private static IReadOnlyList<string>? StationsOf(JsonElement list)
     {
         if (list.ValueKind != JsonValueKind.Array) return null;

@@ -57,7 +57,7 @@ internal sealed class UnkeyedFeed
     {
         records = [.. Enumerable.Range(0, round).Select(number => workload.At(number))];
         roundMs = workload.At(round).TimestampMs - records[0].TimestampMs;
-        // It goes with the records: far ahead of them, they would be past their topic's ttl.
+        // The clock follows the records. If it were far ahead of them, they would exceed their topic's TTL.
         clock = new RecordClock(records[0].TimestampMs, recordsPerMs: round / (double)roundMs);
         core = new CoreDriver(workload.Configuration(keyed: false), clock.NowMs, new CoreDriverOptions());
     }

@@ -16,10 +16,10 @@ internal sealed record CoreDriverOptions
 {
     public int Shards { get; init; } = 16;
 
-    /// <summary>Null: what a checkpoint holds is thrown away, and nothing was stored before.</summary>
+    /// <summary>The checkpoint store. If null, the shards start empty and checkpoints are discarded.</summary>
     public ICheckpointStore? Store { get; init; }
 
-    /// <summary>Null: no checkpoints at all.</summary>
+    /// <summary>The checkpoint interval, or null to disable checkpoints.</summary>
     public long? CheckpointIntervalMs { get; init; }
 
     public Func<ShardSettings, ShardSettings> Adjust { get; init; } = settings => settings;
@@ -51,13 +51,13 @@ internal sealed class CoreDriver : IAsyncDisposable
     private List<NodeEffect> effects = [], carrying = [];
     private int unsettled;
 
-    /// <summary>Takes all shards over; returns when every one of them runs.</summary>
+    /// <summary>Takes over all shards and returns when all of them are running.</summary>
     public CoreDriver(PipelineConfiguration pipeline, long nowMs, CoreDriverOptions options)
     {
         store = options.Store;
         (called, outcome) = (options.Called, options.Outcome);
         var identity = store?.OpenAsync(Group, options.Shards, default).AsTask().GetAwaiter().GetResult();
-        // The caller's clock counts records, whose times may be far ahead of it.
+        // The caller's clock advances with the record count, so record timestamps may be far ahead of it.
         Settings = options.Adjust(new ShardSettings
         {
             Pipeline = pipeline, Group = Group, ShardCount = options.Shards, StoreId = identity?.StoreId ?? StoreId, TimestampAheadMaxMs = Never,
@@ -76,14 +76,14 @@ internal sealed class CoreDriver : IAsyncDisposable
     public NodeCore Core { get; }
     public ShardSettings Settings { get; }
 
-    /// <summary>Rows of state that checkpoints wrote, and group commits.</summary>
+    /// <summary>The number of state rows that checkpoints have written.</summary>
     public long RowsWritten { get; private set; }
     public long Commits { get; private set; }
 
-    /// <summary>Parts applied so far.</summary>
+    /// <summary>The number of station events applied so far.</summary>
     public long Applied => Core.AppliedByTopic().Values.Sum();
 
-    /// <summary>Records of one partition, as Kafka's client hands them over.</summary>
+    /// <summary>Processes records of one partition, as the Kafka client delivers them.</summary>
     public void Read(TopicPartition partition, IReadOnlyList<LogRecord> records, long nowMs)
     {
         if (!openings.TryGetValue(partition, out var opening))
@@ -110,7 +110,7 @@ internal sealed class CoreDriver : IAsyncDisposable
         Settle(nowMs);
     }
 
-    /// <summary>Carries out what follows from the records read so far.</summary>
+    /// <summary>Executes the effects of the records read so far.</summary>
     public void Settle(long nowMs)
     {
         unsettled = 0;

@@ -9,10 +9,10 @@ namespace Analytics.Actors.Workshop.Bench.InProcess;
 /// </summary>
 internal sealed class DecodeScenario : InProcessScenario
 {
-    // A node that takes a million records a second has one checkpoint in so many.
+    // This simulates a million records per second, which determines the number of records per checkpoint.
     private const int RecordsPerMs = 1_000;
 
-    // 1,000,000 records/s where the machine decodes 930,000 orders/s.
+    // The goal equals 1,000,000 records/s on a machine whose baseline decodes 930,000 orders/s.
     private static readonly BenchGoal Goal = BenchGoal.RatioAtLeast(1.075);
 
     public override string Name => "decode";
@@ -30,7 +30,7 @@ internal sealed class DecodeScenario : InProcessScenario
         foreach (var isStored in (bool[])[false, true])
         {
             var ring = new RecordRing(workload, 0, Math.Min(records, 200_000), 16);
-            // Event time stands before the clock, as it does where a backlog is read.
+            // Event time lags behind the clock, as it does while a backlog is read.
             var clock = new RecordClock(workload.TimeOf((options.Runs + 3L) * records), RecordsPerMs);
             var store = isStored ? stores.Open("decode.db") : null;
             var core = new CoreDriver(

@@ -14,7 +14,7 @@ internal sealed class GridScenario : InProcessScenario
     {
         var (stations, pushes) = (options.Stations ?? 100, options.Records ?? 2_000);
         var workload = new GridWorkload(stations);
-        // Two hours of pushes, behind the calendar and the parameters.
+        // Two hours of pushes, which follow the calendar and the parameters.
         var ring = new RecordRing(workload, 1 + stations, 2 * stations, 16, perRun: 10);
         progress.Report($"{stations} stations, {pushes} pushes per run, {ring.Bytes / (double)ring.Count:0} bytes each");
         var clock = new RecordClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
@@ -38,7 +38,7 @@ internal sealed class GridScenario : InProcessScenario
         return values.Count;
     }
 
-    /// <summary>Pushes alone, and no module: nothing is shaped.</summary>
+    /// <summary>Returns a pipeline with only the pushes and no module, so that no input is shaped.</summary>
     internal static Core.Pipeline.PipelineConfiguration GridOnly(GridWorkload workload)
     {
         var all = workload.Configuration(keyed: true);

@@ -48,7 +48,7 @@ internal sealed class InputsScenario : InProcessScenario
             figures.Add(Medians.Figure(Name, "when only another topic changed" + suffix, afterOther, "inputs/s", hasGoal ? BenchGoal.AtLeast(200_000) : null));
         }
 
-        // Beside it: the whole week, pushed again.
+        // The baseline pushes the whole week again.
         figures.Add(Measurements.Compare(
             Name, "an hour merged into a full week, written as JSON", "us", options.Runs,
             () => MicrosecondsOf(inputs.CreatePushes(hours: 50, rows: 1)), () => MicrosecondsOf(inputs.CreatePushes(hours: 2, rows: 168)),
@@ -62,13 +62,13 @@ internal sealed class InputsScenario : InProcessScenario
 /// <summary>Selects how the benchmark consumes a module input.</summary>
 internal enum InputReader
 {
-    /// <summary>Its series are asked for, and a number of each is read: what assembling alone costs.</summary>
+    /// <summary>Gets the input's series and reads one number of each. This measures only the cost of assembling the input.</summary>
     Module,
 
-    /// <summary>Its series are asked for, and every number is read.</summary>
+    /// <summary>Gets the input's series and reads every number.</summary>
     WholeModule,
 
-    /// <summary>It is written as one JSON object.</summary>
+    /// <summary>Writes the input as one JSON object.</summary>
     Process,
 }
 
@@ -83,7 +83,7 @@ internal sealed class InputFeed
 
     private readonly LogRecord[] read = new LogRecord[1];
 
-    // Of whoever writes to a worker, which keeps it.
+    // Reused, like the buffer of the thread that writes to a worker.
     private readonly ArrayBufferWriter<byte> json = new(64 * 1024);
     private readonly Dictionary<TopicPartition, long> offsets = [];
     private readonly GridWorkload workload;
@@ -106,7 +106,7 @@ internal sealed class InputFeed
 
     public InputReader Reader { get; set; }
 
-    /// <summary>The next hour's push of every station.</summary>
+    /// <summary>Processes the next hour's push of every station.</summary>
     public void Push()
     {
         hour++;
@@ -130,7 +130,7 @@ internal sealed class InputFeed
         return pushes;
     }
 
-    /// <summary>Reads each push, and has an input behind it; returns how many that are.</summary>
+    /// <summary>Processes each push and requests an input after it. Returns the number of inputs.</summary>
     public int Push(List<WorkloadRecord> pushes)
     {
         inputs = 0;
@@ -189,7 +189,7 @@ internal sealed class InputFeed
         }
     }
 
-    // Pushes trigger nothing, so that the input after one can be told from it; each result alone, so that no batch is gathered.
+    // Pushes trigger no call, so that the input can be measured separately from the push. Batching is disabled, so that no batch is collected.
     private static PipelineConfiguration ByParameters(GridWorkload workload)
     {
         var all = workload.Configuration(keyed: true);

@@ -4,8 +4,8 @@ namespace Analytics.Actors.Workshop.Bench.InProcess;
 internal static class Measurements
 {
     /// <summary>
-    /// Processor time that the whole process needs for some work, s: that of the collector's threads and of the database included, and
-    /// independent of what else the machine does, but for its caches.
+    /// Returns the CPU time in seconds that the whole process needs for the work, including the garbage collector's threads and the database. Other load on
+    /// the machine affects it only through the caches.
     /// </summary>
     public static double ProcessorSeconds(Action work)
     {
@@ -14,8 +14,8 @@ internal static class Measurements
         return (Environment.CpuUsage.TotalTime - before).TotalSeconds;
     }
 
-    /// <summary>Things done a second of processor time.</summary>
-    /// <param name="work">Returns how many it did.</param>
+    /// <summary>Returns the number of operations per second of CPU time.</summary>
+    /// <param name="work">Does the work and returns the number of operations.</param>
     public static double Rate(Func<int> work)
     {
         var done = 0;
@@ -24,8 +24,8 @@ internal static class Measurements
     }
 
     /// <summary>
-    /// Measures a value and what it is held against in turns, so that both meet the same machine; the ratio is that of the two
-    /// of one turn. One turn before is not counted.
+    /// Measures a value and its baseline alternately, so that both see the same machine conditions. Each ratio compares the two measurements of one round.
+    /// One unmeasured warm-up round comes first.
     /// </summary>
     public static BenchFigure Compare(
         string scenario, string variant, string unit, int runs, Func<double> value, Func<double> limit, BenchGoal? goal, CancellationToken cancellation)

@@ -18,7 +18,7 @@ internal sealed class MemoryScenario : InProcessScenario
         var stations = options.Stations ?? 1_000;
         var workload = new FullWorkload(stations);
         progress.Report($"{stations} stations, {FullWorkload.RecordsEach} records each");
-        // What the same process gives back beside it does not count: it has gone before the first look, and the second one follows at once.
+        // Unrelated garbage does not count. It is collected before the first measurement, and the second measurement follows immediately.
         var held = new StrongBox<CoreDriver?>();
         Fill(held, workload, stations);
         var with = GC.GetTotalMemory(forceFullCollection: true);
@@ -27,7 +27,7 @@ internal sealed class MemoryScenario : InProcessScenario
         return [new BenchFigure(Name, "full windows", bytes, "bytes", null, null, 1) { Goal = BenchGoal.AtMost(32 * 1024) }];
     }
 
-    // A method of its own, so that nothing on the stack keeps the core.
+    // A separate method ensures that no stack reference keeps the core alive.
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static void Fill(StrongBox<CoreDriver?> held, FullWorkload workload, int stations)
     {
@@ -45,7 +45,7 @@ internal sealed class MemoryScenario : InProcessScenario
         }
 
         core.Settle(nowMs);
-        // The seconds close, and checkpoints have written what changed.
+        // Let the one-second windows close and the checkpoints write all changes.
         for (var second = 0; second < 5; second++) core.Settle(nowMs += 1_000);
         if (core.Applied != (long)stations * FullWorkload.RecordsEach)
             throw new BenchFailedException($"Expected {(long)stations * FullWorkload.RecordsEach} applied records, but {core.Applied} were applied.");

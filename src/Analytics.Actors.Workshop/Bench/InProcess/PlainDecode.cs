@@ -8,7 +8,7 @@ namespace Analytics.Actors.Workshop.Bench.InProcess;
 /// </summary>
 internal static class PlainDecode
 {
-    /// <summary>One order into an object of its own; every member that is not known is read over.</summary>
+    /// <summary>Decodes one charging order into a new object and skips unknown fields.</summary>
     public static PlainOrder Order(ReadOnlySpan<byte> json)
     {
         var order = new PlainOrder();
@@ -36,7 +36,7 @@ internal static class PlainDecode
         return order;
     }
 
-    /// <summary>Reads every token, and converts every number: the sum, so that nothing of it can be left out.</summary>
+    /// <summary>Reads every token and converts every number. Returns the sum, so that the work cannot be optimized away.</summary>
     public static double Numbers(ReadOnlySpan<byte> json)
     {
         var sum = 0.0;

@@ -17,11 +17,11 @@ internal sealed class RecordRing
     private readonly long roundMs;
     private int next;
 
-    /// <param name="from">Number of the first record.</param>
-    /// <param name="count">Records of a round.</param>
-    /// <param name="shards">Partitions of each topic; records go where Kafka's partitioner puts their keys.</param>
-    /// <param name="perRun">Records of one partition that come together.</param>
-    /// <param name="ends">Where the logs end, if they are not empty; they end behind this ring then.</param>
+    /// <param name="from">The number of the first record.</param>
+    /// <param name="count">The number of records per round.</param>
+    /// <param name="shards">The partition count of each topic. Kafka's partitioner assigns the records by key.</param>
+    /// <param name="perRun">The number of records of one partition that are delivered together.</param>
+    /// <param name="ends">The end offsets of the logs, if they are not empty. They are advanced past this ring's records.</param>
     public RecordRing(Workload workload, long from, int count, int shards, int perRun = 100, Dictionary<TopicPartition, long>? ends = null)
     {
         ends ??= [];
@@ -49,18 +49,20 @@ internal sealed class RecordRing
         roundMs = workload.At(from + count).TimestampMs - FirstMs;
     }
 
-    /// <summary>Records of a round, and the bytes of their values.</summary>
+    /// <summary>The number of records per round. <see cref="Bytes"/> is the total size of their values.</summary>
     public int Count { get; }
     public long Bytes { get; }
 
-    /// <summary>Times of the first and the last record, in the current round.</summary>
+    /// <summary>The timestamp of the first record in the current round.</summary>
     public long FirstMs { get; private set; }
     public long LastMs { get; private set; }
 
-    /// <summary>The values of a round's records, in no order.</summary>
+    /// <summary>The values of a round's records, in no particular order.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Values => runs.SelectMany(run => run.Records).Select(record => record.Value);
 
-    /// <summary>Reads so many records or a few more, and goes on from there the next time, from round to round; returns how many.</summary>
+    /// <summary>
+    /// Reads at least this many records, resuming where the previous call stopped and continuing into further rounds. Returns the number read.
+    /// </summary>
     public int Read(CoreDriver core, int records, RecordClock clock)
     {
         var read = 0;
@@ -98,7 +100,7 @@ internal sealed class RecordRing
 
         public void Add(in LogRecord record) => records[Count++] = record;
 
-        /// <summary>Puts the bytes of the records into one block.</summary>
+        /// <summary>Copies the bytes of the records into one block.</summary>
         public void Pack()
         {
             var block = new byte[records.Sum(record => record.Value.Length + (record.Key?.Length ?? 0))];

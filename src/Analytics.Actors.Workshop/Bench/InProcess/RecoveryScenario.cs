@@ -40,7 +40,7 @@ internal sealed class RecoveryScenario : InProcessScenario
         for (var index = 0; index < shards.Count; index++)
         {
             var goal = counts[index] == Most ? BenchGoal.AtMost(1_000) : null;
-            // Flat: held against the smallest shard.
+            // The smallest shard is the baseline, because the time should not grow with the station count.
             figures.Add(index == 0
                 ? Medians.Figure(Name, $"{counts[index]} stations", times[index], "ms", goal)
                 : Medians.Figure(Name, $"{counts[index]} stations", times[index], "ms", times[0], goal));

@@ -60,7 +60,7 @@ internal sealed class ScaleScenario : InProcessScenario
                 CheckpointIntervalMs = stores is null ? null : 1_000,
                 Adjust = settings => settings with { StationsMax = stations, PassivateAfterMs = long.MaxValue / 4 },
             });
-            // Every station once, in records that are not kept.
+            // Load every station once, with records that are not kept.
             var ends = new Dictionary<TopicPartition, long>();
             for (var from = 0; from < stations; from += 50_000)
             {
@@ -72,9 +72,9 @@ internal sealed class ScaleScenario : InProcessScenario
             if (core.Core.Running.Sum(shard => shard.Stations.Count) != stations)
                 throw new BenchFailedException($"Not all {stations} stations are in memory.");
             BytesPerStation = (GC.GetTotalMemory(forceFullCollection: true) - before) / (double)stations;
-            // As many records for few stations as for many: they come from memory, and not from a processor's cache.
+            // Use as many records for few stations as for many, so that they always come from main memory and not from the CPU cache.
             ring = new RecordRing(workload, stations, 1_000_000, 16, perRun: 20, ends);
-            // As a node does where its heap is large.
+            // Use huge pages, as a node with a large heap does.
             var collections = GC.CollectionCount(GC.MaxGeneration);
             var hugePages = new HugePages();
             if (hugePages.IsDue(GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes, collections)) hugePages.Gather(TimeSpan.MaxValue, collections);
@@ -82,7 +82,7 @@ internal sealed class ScaleScenario : InProcessScenario
 
         public double BytesPerStation { get; }
 
-        /// <summary>Microseconds for a record.</summary>
+        /// <summary>Returns the microseconds per record.</summary>
         public double Measure() => 1e6 / Measurements.Rate(() => ring.Read(core, records, clock));
 
         public void Dispose() => core.DisposeAsync().AsTask().GetAwaiter().GetResult();

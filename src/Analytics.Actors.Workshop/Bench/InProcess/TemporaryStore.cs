@@ -9,7 +9,7 @@ internal sealed class TemporaryStore : IDisposable
 
     public string PathOf(string name) => Path.Combine(directory.FullName, name);
 
-    /// <summary>A SQLite store of this name, new or as it was left.</summary>
+    /// <summary>Opens the SQLite store of this name, which may be new or existing.</summary>
     public SqliteCheckpointStore Open(string name) => new(PathOf(name));
 
     public void Dispose() => directory.Delete(recursive: true);

@@ -10,7 +10,7 @@ internal sealed class FullWorkload(int stations, WorkloadOptions? options = null
 {
     private const int AfterHosts = 1 + Hosts, AfterStorages = AfterHosts + Storages, AfterOrders = AfterStorages + (2 * Guns);
 
-    /// <summary>Records of each station.</summary>
+    /// <summary>The number of records per station.</summary>
     public const int RecordsEach = AfterOrders + 1;
 
     public override string Name => "full";

@@ -15,7 +15,7 @@ internal sealed class GridWorkload(int stations = 100, WorkloadOptions? options 
 
     public override IReadOnlyList<string> Topics { get; } = [ScheduleTopics.StationParam, ScheduleTopics.RealtimeData, ScheduleTopics.Calendar];
 
-    /// <summary>Records of a day.</summary>
+    /// <summary>The number of records per day.</summary>
     public long Day => 1 + ((1L + PushesADay) * Stations);
 
     public override string Pipeline(bool keyed) => Product(keyed, Topics, "load_prediction");
@@ -30,18 +30,18 @@ internal sealed class GridWorkload(int stations = 100, WorkloadOptions? options 
         return Push((int)(push % Stations), (day * PushesADay) + (push / Stations));
     }
 
-    /// <summary>The days around the given one.</summary>
+    /// <summary>Returns the calendar record for the days around the given day.</summary>
     public WorkloadRecord Calendar(long day)
     {
         var timeMs = TimeOf(day * PushesADay);
         return new WorkloadRecord(ScheduleTopics.Calendar, [], timeMs, Payloads.Calendar(DateTime.UnixEpoch.AddMilliseconds(timeMs)));
     }
 
-    /// <summary>What a station is made of.</summary>
+    /// <summary>Returns the parameter record, which describes a station's equipment.</summary>
     public WorkloadRecord Parameters(int station, long day) =>
         List(ScheduleTopics.StationParam, station, TimeOf(day * PushesADay), null, Payloads.Param);
 
-    /// <summary>The hours of a station that end with the given one, counted from the start.</summary>
+    /// <summary>Returns a station's push that ends with the given hour, counted from the start.</summary>
     public WorkloadRecord Push(int station, long hour, int hours = 168) =>
         Hours(station, TimeOf(hour), hours) with { TimestampMs = TimeOf(hour) + (station * HourMs / Stations) };
 

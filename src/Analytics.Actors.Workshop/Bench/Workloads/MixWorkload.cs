@@ -11,19 +11,19 @@ internal sealed class MixWorkload(int stations = 1_000, WorkloadOptions? options
 {
     private const int Cycle = 40, Orders = 24, StatesOfHosts = 12, StatesOfStorages = 3;
 
-    // 27 is coprime to 40: kinds come interleaved, and each 40 records hold the shares exactly.
+    // 27 is coprime to 40, so the record kinds are interleaved and every 40 records have the exact shares.
     private const int Stride = 27;
 
     public override string Name => "mix";
 
     public override IReadOnlyList<string> Topics { get; } = [ScheduleTopics.CarOrder, ScheduleTopics.HostDcdc, ScheduleTopics.Storage, ScheduleTopics.Meter];
 
-    /// <summary>The part of the records that are orders.</summary>
+    /// <summary>The fraction of the records that are charging orders.</summary>
     public const double OrderShare = Orders / (double)Cycle;
 
     public override string Pipeline(bool keyed) => Product(keyed, Topics);
 
-    /// <summary>When a record is sent, ms since 1970 UTC.</summary>
+    /// <summary>Returns a record's send time in Unix milliseconds.</summary>
     public long TimeOf(long number) => Options.StartMs + (long)(number * (1_000 * OrderShare / (Guns * Stations)));
 
     public override WorkloadRecord At(long number)

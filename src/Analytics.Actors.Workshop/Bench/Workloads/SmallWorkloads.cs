@@ -59,7 +59,7 @@ internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions?
     public override WorkloadRecord At(long number)
     {
         var timeMs = Options.StartMs + (number / 100);
-        // One consumer a record, of those that match; the others' keys spread over the partitions in the same way.
+        // A matching record has one consumer. The keys of the other records are spread over the partitions in the same way.
         var station = (int)(Draw(number, 1) % (ulong)Stations);
         var length = 0;
         if (number % 5 != 0) Utf8.TryWrite(Text, $$"""{"matches":[],"data":""", out length);
@@ -100,8 +100,8 @@ internal sealed class ShuffleWorkload(int stations = 1_000_000, WorkloadOptions?
 /// </summary>
 internal sealed class ScaleWorkload(int stations, WorkloadOptions? options = null) : StationWorkload(stations, options ?? new WorkloadOptions())
 {
-    // Primes larger than any number of stations here: n times one of them goes through all of them, far apart. What lies together
-    // in the order of one of them, as rows do in a table that was filled in that order, lies apart in that of the next.
+    // These primes exceed any station count, so their multiples visit every station in large steps. Stations that are adjacent in one round's order, like
+    // rows in a table that was filled in that order, are far apart in the next round.
     private static readonly long[] Strides = [1_073_741_789, 1_220_703_137, 1_318_699_867, 1_610_612_741];
 
     public override string Name => "scale";
@@ -110,7 +110,7 @@ internal sealed class ScaleWorkload(int stations, WorkloadOptions? options = nul
 
     public override string Pipeline(bool keyed) => Product(keyed, Topics);
 
-    /// <summary>20,000 records/s, whatever the number of stations.</summary>
+    /// <summary>Returns a record. The timestamps advance at 20,000 records/s for any number of stations.</summary>
     public override WorkloadRecord At(long number)
     {
         var station = (int)(number % Stations * (Strides[number / Stations % Strides.Length] % Stations) % Stations);

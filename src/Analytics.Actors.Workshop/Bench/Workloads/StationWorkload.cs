@@ -10,12 +10,12 @@ namespace Analytics.Actors.Workshop.Bench.Workloads;
 /// </summary>
 internal abstract class StationWorkload(int stations, WorkloadOptions options) : Workload(stations, options)
 {
-    /// <summary>Of each station.</summary>
+    /// <summary>The equipment of each station.</summary>
     public const int Guns = 8, Hosts = 4, Storages = 2;
 
     private const int Decimals = 4;
 
-    // The third one of a fleet leaves nothing out. Codes and serial numbers are as long as it takes to make the records their size.
+    // The station with index 2 omits no optional fields. Codes and serial numbers are padded to give the records their specified size.
     private readonly SimulatedStation speaker = new(
         new FleetOptions { StartMs = options.StartMs }, index: 2, new Random(options.Seed),
         new StationPlan(Hosts, "H" + new string('0', 13), ModulesPerHost: 20, Guns, Storages, Decimals, Load: 0.657));
@@ -24,8 +24,8 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
 
     private protected PayloadWriter Payloads { get; } = new(Decimals);
 
-    /// <summary>An order of one gun, or the state of another device.</summary>
-    /// <param name="choice">Decides of which one.</param>
+    /// <summary>Returns the charging order of one gun, or the state of another device.</summary>
+    /// <param name="choice">Selects the gun or the device.</param>
     private protected WorkloadRecord Device(string topic, int station, int choice, long timeMs)
     {
         SelectStation(station);
@@ -34,11 +34,11 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
         return Record(topic, speaker.Id, timeMs, Payloads.Take());
     }
 
-    /// <summary>The hours of a station up to the running one.</summary>
+    /// <summary>Returns a station's hourly history up to the current hour.</summary>
     private protected WorkloadRecord Hours(int station, long timeMs, int hours = 168) =>
         List(ScheduleTopics.RealtimeData, station, timeMs, "realTimeData", (one, nowMs) => Payloads.Realtime(one, nowMs, hours));
 
-    /// <summary>A list of which the station is the only one.</summary>
+    /// <summary>Returns a list record that contains only this station.</summary>
     private protected WorkloadRecord List(string topic, int station, long timeMs, string? member, Action<SimulatedStation, long> write)
     {
         SelectStation(station);

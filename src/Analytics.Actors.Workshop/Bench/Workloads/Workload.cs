@@ -21,30 +21,27 @@ internal abstract class Workload(int stations, WorkloadOptions options)
 {
     private const long FirstId = 1_734_000_000_000_000_001, IdStep = 7_919_000_003;
 
-    /// <summary>The word by which the workload is known.</summary>
+    /// <summary>The name of the workload.</summary>
     public abstract string Name { get; }
 
-    /// <summary>The topics of its records.</summary>
+    /// <summary>The topics of the workload's records.</summary>
     public abstract IReadOnlyList<string> Topics { get; }
 
     public int Stations => stations;
 
     protected WorkloadOptions Options => options;
 
-    /// <summary>Room for a record that only a benchmark has.</summary>
+    /// <summary>A buffer for building records of benchmark-specific types.</summary>
     private protected byte[] Text { get; } = new byte[2_048];
 
-    /// <summary>The record of this number, from 0 on.</summary>
+    /// <summary>Returns the record with this number, counted from 0.</summary>
     public abstract WorkloadRecord At(long number);
 
-    /// <summary>
-    /// The pipeline's text: the product's own topics as cluster-config/pipeline.json declares them, where the records are of
-    /// those.
-    /// </summary>
-    /// <param name="keyed">The topics of stations are keyed by station, so that each is read by its shard alone.</param>
+    /// <summary>Returns the pipeline's text. The product's own topics are declared as in cluster-config/pipeline.json.</summary>
+    /// <param name="keyed">True to key the station topics by station, so that only one shard reads each partition.</param>
     public abstract string Pipeline(bool keyed);
 
-    /// <summary>The same, read.</summary>
+    /// <summary>Returns the parsed pipeline.</summary>
     public PipelineConfiguration Configuration(bool keyed)
     {
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(Pipeline(keyed)), Name);
@@ -52,7 +49,7 @@ internal abstract class Workload(int stations, WorkloadOptions options)
             ?? throw new InvalidOperationException($"The pipeline of workload {Name} is invalid: {string.Join("; ", reading.Problems)}");
     }
 
-    /// <summary>The id of a station: 19 digits, as many platforms have them.</summary>
+    /// <summary>Returns the id of a station, with 19 digits as on many platforms.</summary>
     public static string StationId(int station) => (FirstId + station * IdStep).ToString(CultureInfo.InvariantCulture);
 
     private protected static long StationNumber(int station) => FirstId + station * IdStep;
@@ -60,14 +57,14 @@ internal abstract class Workload(int stations, WorkloadOptions options)
     private protected static WorkloadRecord Record(string topic, string station, long timeMs, byte[] value) =>
         new(topic, Encoding.ASCII.GetBytes(station), timeMs, value);
 
-    /// <summary>A number that only the seed, the record and the purpose decide.</summary>
+    /// <summary>Returns a pseudo-random number that depends only on the seed, the record number and the purpose.</summary>
     private protected ulong Draw(long number, int purpose) =>
         Noise.Mix(((ulong)options.Seed << 40) ^ ((ulong)purpose << 56) ^ Noise.Mix((ulong)number + 0x9e3779b97f4a7c15));
 
-    /// <summary>The product's pipeline with these topics and modules alone.</summary>
+    /// <summary>Returns the product's pipeline with only these topics and modules.</summary>
     private protected static string Product(bool keyed, IReadOnlyList<string> topics, params IReadOnlyList<string> modules)
     {
-        // The one beside the program, whatever the current directory holds: a workload is what its version says.
+        // Use the file beside the program and not the one in the current directory, so that a workload depends only on the program's version.
         var path = Path.Combine(AppContext.BaseDirectory, "cluster-config", "pipeline.json");
         var readers = new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
         var pipeline = JsonNode.Parse(File.ReadAllBytes(path), documentOptions: readers)!.AsObject();
@@ -77,7 +74,7 @@ internal abstract class Workload(int stations, WorkloadOptions options)
         foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!.AsObject().Remove("history");
         foreach (var (_, topic) in pipeline["topics"]!.AsObject())
         {
-            // Of a benchmark every record counts, from the first.
+            // A benchmark processes every record from the beginning.
             topic!["start"] = "earliest";
             if (keyed && topic["scope"]?.GetValue<string>() != "global") topic["keyed"] = "station";
         }
@@ -96,6 +93,6 @@ internal sealed record WorkloadOptions
 {
     public int Seed { get; init; } = 1;
 
-    /// <summary>The time of the first record, ms since 1970 UTC; 2025-11-04T00:00:00Z unless something else is asked for.</summary>
+    /// <summary>The time of the first record in Unix milliseconds. The default is 2025-11-04T00:00:00Z.</summary>
     public long StartMs { get; init; } = 1_762_214_400_000;
 }
